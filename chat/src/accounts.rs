@@ -93,7 +93,10 @@ pub(crate) struct Accounts {
     all: BTreeMap<Person, Account>,
     /// The people by the keys of their reserved names, including those who were removed.
     names: BTreeMap<String, BTreeSet<Person>>,
+    /// The identities that have ended, by a removal or by a renewal.
     removed: BTreeSet<Person>,
+    /// Those that a member has removed on purpose, so that no renewal of theirs counts.
+    pub(crate) removed_for_good: BTreeSet<Person>,
     /// The account that has replaced each renewed one. If a partition has made two, the lesser counts.
     successors: BTreeMap<Person, Person>,
     /// The reverse, including the renewals that do not count.
@@ -166,6 +169,11 @@ impl Accounts {
             next += 1;
         }
         found
+    }
+
+    /// Returns the accounts that were made by renewing this very identity. A partition can leave several.
+    pub(crate) fn renewals_of(&self, person: Person) -> impl Iterator<Item = Person> {
+        self.predecessors.iter().filter(move |(_, earlier)| earlier.contains(&person)).map(|(later, _)| *later)
     }
 
     pub(crate) fn renewed(&self) -> impl Iterator<Item = Person> {

@@ -15,11 +15,15 @@
 //! any whose registration has ended with the URL, and `person confirm` would let him back in. So this module reviews
 //! each person about whom there is news, and supplies the fact that is missing.
 //!
-//! A revocation alone never leads to a removal. A *renewal*, which gives the account a new token, also revokes the old
-//! one, and this member may have yet to hear of it. A removal would then delete the person's private messages.
+//! A member that has not heard of Ben's removal may *renew* his account, which gives it a new token and a new identity.
+//! The first member that knows of both removes the new identity too, with facts that every version obeys.
+//!
+//! A revocation alone never leads to a removal. A renewal also revokes the old token, and this member may have yet to
+//! hear of it. A removal would then delete the person's private messages.
 
 use std::collections::BTreeSet;
 
+use crate::accounts::Accounts;
 use crate::fact::{Access, Fact, Later};
 use crate::guests::Guests;
 use crate::id::Person;
@@ -59,6 +63,10 @@ impl Alignment {
     /// of 0.1.2 also records in a lasting fact. The caller publishes each result, and polls until there is none.
     pub(crate) fn poll(&mut self, guests: &Guests, is_removed_guest: impl Fn(Person) -> bool) -> Option<Missing> {
         while let Some(person) = self.to_review.pop_first() {
+            if let Some(missing) = rest_of_removal(person, &guests.accounts) {
+                self.review(person);
+                return Some(Missing::Later(missing));
+            }
             let was_wiped = self.wiped.remove(&person);
             let has_account = guests.accounts.get(person).is_some();
             // The command `remove` leaves no doubt that the person is meant to go, so their account goes too.
@@ -77,4 +85,16 @@ impl Alignment {
         }
         None
     }
+}
+
+/// Returns the next fact that must follow if somebody was removed for good.
+fn rest_of_removal(person: Person, accounts: &Accounts) -> Option<Later> {
+    if !accounts.removed_for_good.contains(&person) {
+        return None;
+    }
+    if !accounts.is_removed(person) {
+        return Some(Later::AccountRemoved(person));
+    }
+    let survivor = accounts.renewals_of(person).find(|renewal| !accounts.removed_for_good.contains(renewal))?;
+    Some(Later::RemovedForGood(survivor))
 }

@@ -115,6 +115,9 @@ pub(crate) enum Later {
     IssuedAfter(Person, Timestamp),
     /// An account has been paged, so people rely on there being a pager.
     HasPaged,
+    /// A member has removed this identity of an account, and so whoever succeeds it. [`Self::AccountRemoved`] cannot say
+    /// that, because a renewal publishes the same fact.
+    RemovedForGood(Person),
 }
 
 /// A file with the message that brings it.

@@ -424,6 +424,7 @@ impl Facts {
             Later::HookConfirmed(id, number) => self.hooks.note_confirmed(id, number),
             Later::Account(account) => self.change_account(account.person()).add(account),
             Later::AccountRemoved(person) => self.change_account(person).remove(person),
+            Later::RemovedForGood(person) => _ = self.change_account(person).removed_for_good.insert(person),
             Later::AccountRenewed(old, new) => self.change_account(old).renew(old, new),
             Later::AccountRestored(person) => _ = self.change_accounts().restored.insert(person),
             Later::SecretSucceeded(old, new) => _ = self.change_accounts().rotations.insert((old, new)),

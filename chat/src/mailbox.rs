@@ -85,6 +85,9 @@ pub enum KeepError {
     /// The name is that of both an account and a member.
     #[error("`{}` is both an account and a member, so nothing was sent: rename the member, or use an id", group::text::quote(.0))]
     Ambiguous(String),
+    /// The name is that of several accounts, which members have added or renewed without knowing of each other.
+    #[error("two accounts are called {0}, so nothing was sent: if they are one person, `person renew {0}` joins them")]
+    Duplicated(Name),
     /// The recipient's account has ended with the guest URL, and is neither confirmed nor renewed.
     #[error("{0} cannot sign in until a member confirms the link or runs `person renew {0}`: nothing was sent")]
     Lapsed(Name),

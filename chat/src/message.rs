@@ -120,6 +120,7 @@ pub(crate) mod tests {
         assert_eq!(encode(&Later::AccountRestored(Person([3; 6]))), encode(&(19_u32, [3_u8; 6])));
         assert_eq!(encode(&Later::SecretSucceeded([1; 5], [2; 5])), encode(&(20_u32, [1_u8; 5], [2_u8; 5])));
         assert_eq!(encode(&Later::SecretUsed([1; 5], 2)), encode(&(23_u32, [1_u8; 5], 2_u64)));
+        assert_eq!(encode(&Later::RemovedForGood(Person([3; 6]))), encode(&(27_u32, [3_u8; 6])));
     }
 
     #[test]

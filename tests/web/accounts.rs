@@ -245,8 +245,29 @@ fn guests_and_gateway_clients_are_refused_a_reserved_name_until_its_account_is_r
     done(&dora, &json!({"do": "msg", "to": "ana", "text": "whatever your nick", "keep": true}));
     stream.until("the private message", |event| event["text"] == "whatever your nick");
 
+    output_at(&mesh, "alice", "web new", 0);
+    assert_refused(&guest_url(bob), &json!({"do": "join", "name": "ana"}), "name_in_use", "ana");
+    assert!(!Client::connect(bob).ask_to_join("ana"), "a lapsed account keeps its name");
+
     output_at(&mesh, "alice", "person remove ana", 0);
     assert!(Client::connect(bob).ask_to_join("ana"));
+}
+
+#[test]
+fn a_private_message_to_a_name_of_two_accounts_is_refused_with_the_remedy() {
+    let mut mesh = durable_mesh(&["alice", "bob"]);
+    // The two run in turn, so that neither hears what the other does.
+    mesh.peer("bob").leave();
+    account(mesh.peer("alice"), "ana");
+    mesh.peer("alice").leave();
+    account(mesh.join("bob"), "ana");
+    mesh.join("alice");
+    eventually("alice knows both", || output_at(&mesh, "alice", "person list", 0).matches("ana ").count() == 2);
+    for line in ["msg ana psst", "msg --keep ana psst"] {
+        assert!(output_at(&mesh, "alice", line, 1).contains("`person renew ana` joins them"), "{line}");
+    }
+    output_at(&mesh, "alice", "person renew ana", 0);
+    output_at(&mesh, "alice", "msg --keep ana psst", 0);
 }
 
 #[test]

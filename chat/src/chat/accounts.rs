@@ -11,6 +11,7 @@ use crate::fact::{Later, Receipt, Registration};
 use crate::guests::nowhere;
 use crate::hooks::Hook;
 use crate::id::{Person, Token};
+use crate::mailbox::KeepError;
 use crate::mention::EVERYONE;
 use crate::people::{Known, Role};
 
@@ -62,7 +63,26 @@ impl Chat {
         if people.is_empty() {
             return Err(AccountError::Unknown(given.into()));
         }
-        Ok(people.into_iter().map(|person| self.revoke(person, now)).collect())
+        let mut receipts = self.forbid_renewals(&people, now);
+        receipts.extend(people.into_iter().map(|person| self.revoke(person, now)));
+        Ok(receipts)
+    }
+
+    /// Makes the removal of some people outrank the renewals that other members make without knowing of it.
+    pub(super) fn forbid_renewals(&mut self, people: &[Person], now: Instant) -> Vec<Receipt> {
+        let guests = self.guests().clone();
+        let mut receipts = Vec::new();
+        for account in people.iter().filter_map(|person| guests.accounts.get(*person)) {
+            // A member that has missed the latest renewal renews an earlier identity, so those are named too. But a
+            // duplicate that is meant to stay may have come from one of them.
+            let spares_duplicate = guests.duplicates(account).any(|other| !people.contains(&other.person()));
+            let identities =
+                if spares_duplicate { vec![account.person()] } else { guests.identities(account.person()) };
+            for identity in identities {
+                receipts.push(self.publish_later(&Later::RemovedForGood(identity), now));
+            }
+        }
+        receipts
     }
 
     /// Stops all present and future guest URLs from admitting anybody new. The number must be random.
@@ -86,8 +106,25 @@ impl Chat {
         self.guests().current_id(user, self.me)
     }
 
-    /// Returns true if a name is an account's and also a member's, so that a private message could be for either.
-    pub fn is_ambiguous(&self, name: &str) -> bool {
+    /// Refuses a reserved name for a private message if somebody else has it too, since a guess could hit the wrong one.
+    ///
+    /// # Errors
+    ///
+    /// A member or a second account has the name.
+    pub fn check_sole_holder(&self, name: &str) -> Result<(), KeepError> {
+        let guests = self.guests();
+        let Some(account) = guests.reserved(name) else { return Ok(()) };
+        if self.is_ambiguous(name) {
+            Err(KeepError::Ambiguous(name.into()))
+        } else if guests.duplicates(account).next().is_some() {
+            Err(KeepError::Duplicated(account.name.clone()))
+        } else {
+            Ok(())
+        }
+    }
+
+    /// Returns true if a name is an account's and also a member's.
+    pub(super) fn is_ambiguous(&self, name: &str) -> bool {
         let is_members = || {
             let holder = self.people.find(name).and_then(|known| self.people.get(known.id));
             holder.is_some_and(Known::is_member) || self.people.owner(name).is_some()
@@ -105,12 +142,15 @@ impl Chat {
     /// could return under that name once it is removed.
     pub(super) fn earlier_visits(&self, person: Person) -> Vec<Person> {
         let guests = self.guests();
-        let Some(name) = guests.reserved_for(person).map(Name::key) else { return Vec::new() };
+        let owner = guests.accounts.get(person).and_then(|account| guests.reserved(account.name.as_str()));
+        let Some(owner) = owner.filter(|owner| owner.person() == person) else { return Vec::new() };
+        let name = owner.name.key();
         let namesakes = guests.iter().filter(|guest| guest.name.key() == name).map(|guest| guest.person);
         namesakes.filter(|namesake| guests.account(*namesake).is_none()).collect()
     }
 
-    /// Returns whom a name or an id means. A reserved name means its account, even before the first sign-in.
+    /// Returns whom a name or an id means. A reserved name means its account, even before the first sign-in or after
+    /// a lapse.
     pub(super) fn resolve(&self, name: &str) -> Option<Known> {
         let guests = self.guests();
         let account = match Name::id_in(name).map(Person::of) {
@@ -118,7 +158,8 @@ impl Chat {
             None => guests.reserved(name),
         };
         let Some(account) = account else { return self.find_person(name) };
-        let id = account.person().user_id(guests.get(account.person())?.home, 0);
+        let home = guests.get(account.person()).map_or_else(nowhere, |guest| guest.home);
+        let id = account.person().user_id(home, 0);
         let absent =
             Known { id, name: account.name.clone(), role: Role::Guest, seen: account.created, said_goodbye: false };
         Some(self.people.here(&absent).cloned().unwrap_or(absent))
@@ -128,7 +169,8 @@ impl Chat {
         let guests = self.guests();
         // A guest who has just been removed may still be on the way out.
         let stays = |known: &&Known| known.role != Role::Guest || guests.get(Person::of(known.id)).is_some();
-        if guests.reserved(name.as_str()).is_some() {
+        // Adding a lapsed account again renews it.
+        if guests.reserved(name.as_str()).is_some_and(|owner| guests.account(owner.person()).is_some()) {
             Err(AccountError::Exists(name.clone()))
         } else if Hook::is_author(name) || EVERYONE.contains(&name.key().as_str()) {
             Err(AccountError::Special(name.clone()))

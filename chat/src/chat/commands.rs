@@ -248,7 +248,8 @@ impl Chat {
         for visit in self.earlier_visits(person) {
             self.revoke(visit, now);
         }
-        self.revoke(person, now)
+        let later = self.forbid_renewals(&[person], now).first().and_then(|receipt| receipt.later);
+        Receipt { later, ..self.revoke(person, now) }
     }
 
     /// Revokes a guest's token, and retracts their files and waiting messages in the name of this member. That includes

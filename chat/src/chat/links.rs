@@ -203,7 +203,7 @@ impl Chat {
     }
 
     fn find_account(&self, name: &str) -> Result<Account, AccountError> {
-        self.guests().account_named(name).cloned().ok_or_else(|| AccountError::NoAccount(name.into()))
+        self.guests().reserved(name).cloned().ok_or_else(|| AccountError::NoAccount(name.into()))
     }
 
     /// Checks that the limits on accounts and on registrations leave room for all these accounts to sign in. A lapsed

@@ -133,10 +133,7 @@ impl Chat {
 
     /// Returns whom a name or an id means, or the reason why no message can wait for them.
     fn checked_recipient(&self, to: &str) -> Result<Known, KeepError> {
-        // If both an account and a member have the name, a guess could give a private text to the wrong person.
-        if self.is_ambiguous(to) {
-            return Err(KeepError::Ambiguous(to.into()));
-        }
+        self.check_sole_holder(to)?;
         let Some(recipient) = self.find_recipient(to) else { return Err(self.why_not_found(to)) };
 
         // Only a guest needs a valid link to come back, and one who is still connected can get the message without it.
@@ -158,13 +155,9 @@ impl Chat {
 
     /// Returns the most helpful error for a name or an id that matches no single recipient.
     fn why_not_found(&self, to: &str) -> KeepError {
-        if let Err(candidates) = self.directory().check_unambiguous(to) {
-            return KeepError::Several(candidates);
-        }
-        let key = Name::key_of(to);
-        match self.guests().lapsed_accounts().find(|account| account.name.key() == key) {
-            Some(account) => KeepError::Lapsed(account.name.clone()),
-            None => KeepError::Unknown(to.into()),
+        match self.directory().check_unambiguous(to) {
+            Err(candidates) => KeepError::Several(candidates),
+            Ok(()) => KeepError::Unknown(to.into()),
         }
     }
 

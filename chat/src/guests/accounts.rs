@@ -11,7 +11,7 @@
 //! | state | meaning |
 //! | --- | --- |
 //! | valid | She can sign in, and her name is reserved |
-//! | lapsed | Her registration ended with its guest URL. A member can *confirm* her, so that her token works again |
+//! | lapsed | Her registration ended with its guest URL, but her name stays reserved. A member can *confirm* her |
 //! | restored | It has lapsed and comes from a backup. She may have been removed since, so nobody can confirm her |
 //! | renewed | She has got a new token, and so a new [`Person`]. That *successor* inherits her private messages |
 //! | removed | It has ended for good |
@@ -93,7 +93,7 @@ impl Guests {
     /// Returns the accounts that can sign in, and one lapsed account for each other name.
     #[doc(hidden)]
     pub fn all_accounts(&self) -> impl Iterator<Item = &Account> {
-        let is_meant_by_name = |account: &Account| self.account_named(account.name.as_str()) == Some(account);
+        let is_meant_by_name = |account: &Account| self.reserved(account.name.as_str()) == Some(account);
         self.accounts.iter().filter(move |account| self.is_valid(account) || is_meant_by_name(account))
     }
 
@@ -174,13 +174,13 @@ impl Guests {
 
     // Names.
 
-    /// Returns the account for which a name is reserved.
+    /// Returns the account for which a name is reserved, even if it has lapsed.
     pub fn reserved(&self, name: &str) -> Option<&Account> {
-        // Accounts are ordered by their creation, so among duplicates all members pick the oldest.
-        self.accounts.named(name).filter(|account| self.is_valid(account)).min()
+        // Accounts are ordered by their creation, so among equal duplicates all members pick the oldest.
+        self.unrevoked(name).min_by_key(|account| (self.standing(account), *account))
     }
 
-    /// Returns the name that is reserved for a guest. Of two accounts with one name, only one has it reserved.
+    /// Returns the name that is reserved for a guest who can sign in. Of two accounts with one name, only one has it reserved.
     pub fn reserved_for(&self, person: Person) -> Option<&Name> {
         let owner = self.reserved(self.account(person)?.name.as_str())?;
         if owner.person() == person { Some(&owner.name) } else { None }
@@ -193,12 +193,6 @@ impl Guests {
         account
             .map(|account| &account.name)
             .or_else(|| self.registration(person).map(|registration| &registration.name))
-    }
-
-    /// Returns the account that a name means: the one for which it is reserved, or else a lapsed one.
-    #[doc(hidden)]
-    pub fn account_named(&self, name: &str) -> Option<&Account> {
-        self.unrevoked(name).min_by_key(|account| (self.standing(account), *account))
     }
 
     /// Returns the other accounts with this one's name, which members have added or renewed without knowing of it.

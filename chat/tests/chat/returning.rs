@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use chat::{AccountError, Chat, Record, Token};
+use chat::{AccountError, Chat, KeepError, Record, Token};
 use group::Name;
 
 use super::{Stored, after};
@@ -132,6 +132,68 @@ fn merging_two_links_does_not_bring_back_a_moderator() {
         renew(&mut survivor, Token([6; 16]));
         assert!(!survivor.chat.guests().reserved("eli").unwrap().is_moderator);
     }
+}
+
+#[test]
+fn a_removal_outranks_the_renewals_that_did_not_know_of_it() {
+    let removals: [fn(&mut Chat, Token); 3] = [
+        |chat, _| _ = chat.remove_person("eli", testkit::start()).unwrap(),
+        |chat, link| _ = chat.remove_person(&link.person().to_string(), testkit::start()).unwrap(),
+        |chat, link| _ = chat.remove_guest(link.person(), name("ana"), testkit::start()),
+    ];
+    let again = Token([6; 16]);
+    for ([here, there], remove) in RENEWALS.into_iter().flat_map(|tokens| removals.map(|remove| (tokens, remove))) {
+        for is_renewed_here in [false, true] {
+            let mut absent = with_eli();
+            let mut remover = Stored::start(1, Vec::new());
+            remover.meet(&mut absent);
+            if is_renewed_here {
+                renew(&mut remover, here);
+            }
+            remove(&mut remover.chat, if is_renewed_here { here } else { ORIGINAL });
+            renew(&mut absent, there);
+            renew(&mut absent, again);
+
+            remover.meet(&mut absent);
+            for member in [remover.restart(), absent.restart()] {
+                assert_eq!([ORIGINAL, here, there, again].map(|token| admits(&member, token)), [false; 4]);
+                assert_eq!(member.chat.guests().reserved("eli"), None);
+            }
+        }
+    }
+}
+
+#[test]
+fn a_removal_spares_a_known_duplicate_and_an_account_that_is_added_afterwards() {
+    for [removed, spared] in RENEWALS {
+        let mut absent = with_eli();
+        let mut remover = Stored::start(1, Vec::new());
+        remover.meet(&mut absent);
+        renew(&mut absent, removed);
+        renew(&mut remover, spared);
+        remover.meet(&mut absent);
+        remover.chat.remove_person(&removed.person().to_string(), testkit::start()).unwrap();
+        remover.meet(&mut absent);
+        assert_eq!([removed, spared].map(|token| admits(&absent, token)), [false, true]);
+
+        let rehired = Token([6; 16]);
+        remover.chat.remove_person("eli", testkit::start()).unwrap();
+        remover.chat.add_account(rehired, LINK, name("eli"), false, after(Duration::from_secs(1))).unwrap();
+        remover.meet(&mut absent);
+        assert_eq!([spared, rehired].map(|token| admits(&absent, token)), [false, true]);
+    }
+}
+
+#[test]
+fn a_name_of_two_accounts_gets_no_private_message_until_a_renewal_joins_them() {
+    let mut member = Stored::start(1, Vec::new());
+    member.chat.issue_link(SPARE, false, testkit::start());
+    member.chat.add_account(Token([4; 16]), SPARE, name("eli"), false, after(Duration::from_secs(1))).unwrap();
+    assert_eq!(member.chat.check_sole_holder("eli"), Ok(()));
+    member.meet(&mut with_eli());
+    assert_eq!(member.chat.check_sole_holder("Eli"), Err(KeepError::Duplicated(name("eli"))));
+    renew(&mut member, Token([6; 16]));
+    assert_eq!(member.chat.check_sole_holder("eli"), Ok(()));
 }
 
 fn with_eli() -> Stored {

@@ -77,7 +77,9 @@ impl Lobby<'_> {
     pub async fn remove_guest(self, guest: Person, with_files: bool) -> Result<(Vec<Name>, usize), Ended> {
         let (receipt, files) = self
             .0
-            .ask_member(Caller::GuestRemoved, move |member, request, now| member.remove_guest(request, guest, with_files, now))
+            .ask_member(Caller::GuestRemoved, move |member, request, now| {
+                member.remove_guest(request, guest, with_files, now)
+            })
             .await?;
         Ok((self.0.settle(vec![receipt]).await?.unreached, files))
     }

@@ -141,13 +141,11 @@ impl People<'_> {
     /// Returns whom a private message to a name would reach.
     #[doc(hidden)]
     pub async fn find(self, name: String) -> Result<PeerId, KeepError> {
-        let found = self.0.call(move |cx| match cx.member.chat().directory().recipient_id(&name) {
-            _ if cx.member.chat().is_ambiguous(&name) => Err(KeepError::Ambiguous(name)),
-            Some(id) => Ok(id),
-            None => {
-                cx.member.chat().directory().check_unambiguous(&name).map_err(KeepError::Several)?;
-                Err(KeepError::Unknown(name))
-            }
+        let found = self.0.call(move |cx| {
+            let chat = cx.member.chat();
+            chat.check_sole_holder(&name)?;
+            chat.directory().check_unambiguous(&name).map_err(KeepError::Several)?;
+            chat.directory().recipient_id(&name).ok_or(KeepError::Unknown(name))
         });
         found.await?
     }

@@ -49,7 +49,7 @@ impl Member {
         let mut identities = guests.identities(Person::of(taker));
         // Pages go to accounts, but their owner may answer from a member of the same name.
         let name = self.group.user_name(taker).unwrap_or(self.group.name());
-        if let Some(account) = guests.account_named(name.as_str()) {
+        if let Some(account) = guests.reserved(name.as_str()) {
             identities.extend(guests.identities(account.person()));
         }
         let has_paged_taker = |row: &Row| identities.iter().any(|person| self.people.has_paged(*person, row));
@@ -101,7 +101,7 @@ impl Paging<'_> {
 
     /// Returns the name of the fallback, if no account has it.
     pub fn unknown_fallback(&self) -> Option<&Name> {
-        self.people.fallback().filter(|name| self.chat.guests().account_named(name.as_str()).is_none())
+        self.people.fallback().filter(|name| self.chat.guests().reserved(name.as_str()).is_none())
     }
 
     /// Returns the name of the fallback, if its account was removed.

@@ -16,10 +16,10 @@ impl Member {
     ///
     /// # Errors
     ///
-    /// Those of [`group::Group::msg`]. A name that is [ambiguous](chat::Chat::is_ambiguous) counts as unknown.
+    /// Those of [`group::Group::msg`]. A name with [several holders](chat::Chat::check_sole_holder) counts as unknown.
     pub fn msg(&mut self, author: PeerId, to: &str, text: String, now: Now) -> Result<MessageId, MsgError> {
         let unknown = || MsgError::UnknownMember(to.into());
-        if self.chat().is_ambiguous(to) {
+        if self.chat().check_sole_holder(to).is_err() {
             return Err(unknown());
         }
         let account = self.chat().guests().reserved(to).and_then(|_| self.chat().find(to));

@@ -36,7 +36,7 @@ pub(super) async fn msg(
             Ok(Reply::Sent { message, delivered, state: None, is_deposited: false, to, text })
         }
         Err(MsgError::UnknownMember(_)) if node.lobby().guests().reserved(&to).is_some() => {
-            // This fails if a member has the name too.
+            // This fails if somebody else has the name too.
             node.people().find(to.clone()).await?;
             Err(CommandError::Away(to))
         }

@@ -25,7 +25,7 @@ pub(crate) fn set_runner(run: impl Fn(Option<&Name>, String) -> Option<String> +
 /// Pages an account or the member's owner, and returns their name.
 pub(super) async fn send(node: &Node, given: &str) -> Result<Name, CommandError> {
     let me = node.status().await?.name;
-    let account = node.lobby().guests().account_named(given).map(|account| account.name.clone());
+    let account = node.lobby().guests().reserved(given).map(|account| account.name.clone());
     let (name, option) = match &account {
         Some(name) => (name.clone(), "--notify-person"),
         None if Name::key_of(given) == me.key() => (me.clone(), "--notify"),

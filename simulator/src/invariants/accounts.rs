@@ -3,7 +3,8 @@
 //! - **A1, paged call:** an account that nobody has removed is paged, even if it has lapsed. [`people`](super::people)
 //!   has the calls.
 //! - **A2, deliberate revival:** a lapsed link works again only by a member's command.
-//! - **A3, final removal:** a removal or a renewal ends a link, whenever and wherever that is confirmed.
+//! - **A3, final removal:** a removal or a renewal ends a link, whenever and wherever that is confirmed. A removal
+//!   also ends the links that renewals have made from it.
 //! - **S1, two disks:** at rest, two hosts have each private message of an account.
 //! - **S2, trusted holders:** no copy of a record reaches a member at which its person could not sign in.
 //! - **S3, readable page:** a private message that any disk has taken reaches its person, even if its sender has gone.
@@ -28,6 +29,10 @@ struct Link {
     confirmations: usize,
     /// The processes that have removed or renewed its account.
     ended_by: BTreeSet<u32>,
+    /// The link that it has replaced.
+    renews: Option<Person>,
+    /// The processes that have removed its account.
+    removed_by: BTreeSet<u32>,
     /// The processes that admit it.
     admitting: BTreeSet<u32>,
     /// How often each process has begun to do so.
@@ -41,6 +46,8 @@ impl Accounts {
             token,
             confirmations: 0,
             ended_by: BTreeSet::new(),
+            renews: None,
+            removed_by: BTreeSet::new(),
             admitting: BTreeSet::new(),
             admissions: BTreeMap::new(),
         };
@@ -52,9 +59,19 @@ impl Accounts {
         self.links.entry(person).and_modify(|link| link.confirmations += 1);
     }
 
-    /// Notes that a process removes or renews an account.
-    pub fn note_ended(&mut self, run: u32, person: Person) {
-        self.links.entry(person).and_modify(|link| _ = link.ended_by.insert(run));
+    /// Notes that a process replaces an account's link by the one of a new token.
+    pub fn note_renewed(&mut self, run: u32, old: Person, token: Token) {
+        self.note_issued(token);
+        self.links.entry(token.person()).and_modify(|link| link.renews = Some(old));
+        self.links.entry(old).and_modify(|link| _ = link.ended_by.insert(run));
+    }
+
+    /// Notes that a process removes an account.
+    pub fn note_removed(&mut self, run: u32, person: Person) {
+        if let Some(link) = self.links.get_mut(&person) {
+            link.ended_by.insert(run);
+            link.removed_by.insert(run);
+        }
     }
 
     /// Notes a member that serves no page.
@@ -89,10 +106,15 @@ impl Accounts {
     ///
     /// # Errors
     ///
-    /// It admits a link that one of them has ended.
+    /// It admits a link that one of them has ended, or that comes from one which they have removed.
     pub fn check_removals(&self, running: &BTreeSet<u32>, admits: impl Fn(Token) -> bool) -> Verdict {
-        let back = self.links.iter().find(|(_, link)| !link.ended_by.is_disjoint(running) && admits(link.token));
-        back.map_or(Ok(()), |(person, _)| Err(format!("final removal: {person} is admitted")))
+        for (person, link) in self.links.iter().filter(|(_, link)| admits(link.token)) {
+            let mut lineage = std::iter::successors(Some(link), |link| self.links.get(&link.renews?));
+            if !link.ended_by.is_disjoint(running) || lineage.any(|link| !link.removed_by.is_disjoint(running)) {
+                return Err(format!("final removal: {person} is admitted"));
+            }
+        }
+        Ok(())
     }
 
     /// Checks an envelope about records on its way to some peers.

@@ -127,7 +127,7 @@ impl<'a> Recipients<'a> {
         }
         let mut recipients = Self::index(people, aliases, view);
         if let Some(name) = fallback {
-            recipients.fallback = guests.account_named(name.as_str()).map(|account| account.person());
+            recipients.fallback = guests.reserved(name.as_str()).map(|account| account.person());
         }
         recipients
     }

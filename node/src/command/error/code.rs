@@ -120,6 +120,7 @@ fn keep_code(error: &KeepError) -> &'static str {
         KeepError::Unknown(_)
         | KeepError::Revoked(_)
         | KeepError::Ambiguous(_)
+        | KeepError::Duplicated(_)
         | KeepError::Several(_)
         | KeepError::Lapsed(_)
         | KeepError::Removed(_) => "unknown_member",

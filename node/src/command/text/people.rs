@@ -68,7 +68,6 @@ pub(crate) struct Listed {
 }
 
 const RENEWED: &str = "\nthe earlier link is signed out; if a phone was lost, also change where its pages are sent";
-const MAY_BE_RENEWED: &str = "\ncheck `person list` once they are back: an account that was renewed there stays";
 const STILL_OPEN: &str = "whoever has the guest URL can join: `web close` stops that";
 pub(crate) const CLOSED: &str = "the guest URL admits nobody new until `web open`";
 
@@ -90,10 +89,9 @@ impl PeopleReply {
                 Shown::Answer(confirmed(outcome, secret))
             }
             Self::Removed { name, closed, unreached, notice, level } => Shown::Answer(format!(
-                "{} is signed out on every device{}{}\n{}{}{}",
+                "{} is signed out on every device{}\n{}{}{}",
                 escape(name),
                 notices::unreached(unreached),
-                if unreached.is_empty() { "" } else { MAY_BE_RENEWED },
                 door(closed),
                 notice.as_ref().map(|notice| format!("\n{notice}")).unwrap_or_default(),
                 level.line()

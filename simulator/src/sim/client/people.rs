@@ -33,7 +33,7 @@ impl Client<'_, '_> {
         let run = self.active_run()?;
         self.driver.call_member(|member, now| member.remove_person(&person.to_string(), now)).ok()?;
         self.driver.log(format_args!("at {}: {person} is removed", self.driver.host()));
-        self.driver.invariants().accounts.note_ended(run, person);
+        self.driver.invariants().accounts.note_removed(run, person);
         self.driver.invariants().people.note_removed(person);
         self.driver.flush();
         Some(())
@@ -41,7 +41,7 @@ impl Client<'_, '_> {
 
     pub(crate) fn renew_account(&mut self, name: &str) -> Option<Person> {
         let run = self.active_run()?;
-        let old = self.driver.process.application.guests.account_named(name)?.person();
+        let old = self.driver.process.application.guests.reserved(name)?.person();
         let [new_link, token] = [(); 2].map(|()| Token(self.driver.scheduler.random()));
         let renewed = self.driver.call_member(|member, now| {
             let link = member.chat().guests().lasting_link().unwrap_or_else(|| {
@@ -53,8 +53,7 @@ impl Client<'_, '_> {
         renewed.expect("the account exists");
         self.driver.log(format_args!("at {}: {old} is renewed as {}", self.driver.host(), token.person()));
         let invariants = self.driver.invariants();
-        invariants.accounts.note_issued(token);
-        invariants.accounts.note_ended(run, old);
+        invariants.accounts.note_renewed(run, old, token);
         invariants.people.note_renewed(old, token.person());
         self.driver.flush();
         Some(token.person())
@@ -111,6 +110,7 @@ impl Client<'_, '_> {
         let run = self.active_run()?;
         let application = &self.driver.process.application;
         let to = application.guests.reserved(name)?.person();
+        application.guests.account(to)?;
         let author = application.seated.first().copied().unwrap_or(self.me().0);
         let mut address = name.to_owned();
         if self.driver.mutations.has(&Mutation::IgnoredReservation) {

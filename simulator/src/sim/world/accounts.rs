@@ -61,7 +61,7 @@ impl World {
 
     /// Returns the account that a name means at a member, even if it has lapsed.
     pub fn account_named(&self, host: HostId, name: &str) -> Option<Person> {
-        Some(self.processes.get(host)?.application.guests.account_named(name)?.person())
+        Some(self.processes.get(host)?.application.guests.reserved(name)?.person())
     }
 
     /// Returns true if every running member admits a person.
