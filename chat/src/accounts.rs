@@ -13,6 +13,7 @@ use thiserror::Error;
 use crate::disk::DiskError;
 use crate::id::Person;
 use crate::limits::Full;
+use crate::retirements::Retirements;
 
 /// The most accounts that can sign in.
 pub(crate) const MAX_ACCOUNTS: usize = 500;
@@ -87,7 +88,7 @@ pub enum AccountError {
     Duplicated(Name),
 }
 
-/// The facts about accounts, and about closing the guest URL. Replacing that URL voids none of them.
+/// The facts about accounts, and about closing and retiring the guest URL. Replacing that URL voids none of them.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Accounts {
     all: BTreeMap<Person, Account>,
@@ -112,6 +113,7 @@ pub(crate) struct Accounts {
     /// Each `web close` has a random number, and `web open` undoes only those that it knows. So a concurrent close wins.
     pub(crate) closings: BTreeSet<u64>,
     pub(crate) undone_closings: BTreeSet<u64>,
+    pub(crate) retirements: Retirements,
 }
 
 impl Account {

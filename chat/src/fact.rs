@@ -118,6 +118,10 @@ pub(crate) enum Later {
     /// A member has removed this identity of an account, and so whoever succeeds it. [`Self::AccountRemoved`] cannot say
     /// that, because a renewal publishes the same fact.
     RemovedForGood(Person),
+    /// This person is removed, which [retires](crate::retirements) the guest URLs. The number counts their removals.
+    LinksRetired(Person, u64),
+    /// The guest URL with this hash was issued after the removals with this checksum.
+    LinkIssuedAfter(Person, u64),
 }
 
 /// A file with the message that brings it.

@@ -287,6 +287,11 @@ impl Facts {
         }
     }
 
+    /// Lets the removals retire guest URLs, including those that are known already.
+    pub(crate) fn begin_retiring_links(&mut self) {
+        self.change_accounts().retirements.is_in_force = true;
+    }
+
     pub(crate) fn end_replay(&mut self) {
         self.is_replaying = false;
     }
@@ -429,6 +434,8 @@ impl Facts {
             Later::AccountRestored(person) => _ = self.change_accounts().restored.insert(person),
             Later::SecretSucceeded(old, new) => _ = self.change_accounts().rotations.insert((old, new)),
             Later::SecretUsed(secret, generation) => self.secret_order.add(secret, generation),
+            Later::LinksRetired(person, number) => self.change_accounts().retirements.add_removal(person, number),
+            Later::LinkIssuedAfter(hash, checksum) => self.change_accounts().retirements.add_link(hash, checksum),
             Later::Closed(number) => _ = self.change_accounts().closings.insert(number),
             Later::Reopened(number) => _ = self.change_accounts().undone_closings.insert(number),
             Later::Overflow(Fact::Access(..)) => {}

@@ -72,6 +72,7 @@ mod record;
 mod remains;
 mod repeats;
 pub mod retention;
+mod retirements;
 mod retractions;
 mod revocations;
 mod rooms;

@@ -121,6 +121,8 @@ pub(crate) mod tests {
         assert_eq!(encode(&Later::SecretSucceeded([1; 5], [2; 5])), encode(&(20_u32, [1_u8; 5], [2_u8; 5])));
         assert_eq!(encode(&Later::SecretUsed([1; 5], 2)), encode(&(23_u32, [1_u8; 5], 2_u64)));
         assert_eq!(encode(&Later::RemovedForGood(Person([3; 6]))), encode(&(27_u32, [3_u8; 6])));
+        assert_eq!(encode(&Later::LinksRetired(Person([3; 6]), 1)), encode(&(28_u32, [3_u8; 6], 1_u64)));
+        assert_eq!(encode(&Later::LinkIssuedAfter(Person([3; 6]), 2)), encode(&(29_u32, [3_u8; 6], 2_u64)));
     }
 
     #[test]

@@ -92,7 +92,7 @@ async function move(url) {
 function keepOut() {
   isJoining = false;
   find(HTMLDialogElement, '#join').close();
-  warn('member', 'This chat is closed to new guests. Ask a member for a sign-in link.');
+  warn('member', 'This link is closed to new guests. Ask somebody in the chat for a new one.');
 }
 
 /**

@@ -52,7 +52,8 @@ async function remove(name, id) {
   if (!(await ask(`Remove ${name}?`, [make('p', {}, `This signs ${name} out on every device. ${rest}`)], 'Remove'))) return;
   const reply = await act(me.isOwner ? { do: 'person', remove: id } : { do: 'remove', name: id });
   const level = reply.level_notice ? ` Note that ${reply.level_notice}.` : '';
-  tell(`${name} is removed.${reply.closed ? '' : ' While the guest URL is open, they can join again by it.'}${delay(reply)}${level}`);
+  const way = reply.link ? ' The former guest URL admits nobody new, and “Invite” shows the next one.' : ' While the guest URL is open, they can join again by it.';
+  tell(`${name} is removed.${isClosed ? '' : way}${delay(reply)}${level}`);
   $('#manage .buttons button').focus();
 }
 

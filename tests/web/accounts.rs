@@ -44,7 +44,7 @@ fn a_removed_person_is_refused_on_every_device_and_by_the_closed_url_while_the_o
     assert!(output_at(&mesh, "bob", "history", 0).contains("my last day"));
 
     output_at(&mesh, "alice", "web open", 0);
-    url.at(bob).join("emil");
+    guest_url(bob).join("emil");
     assert_signed_in(&[&account(bob, "ana")], alice);
     assert_shut_out(&ana, "no_token");
 }
@@ -403,7 +403,7 @@ pub(crate) fn is_refused(visitor: &Visitor, peer: &Peer) -> bool {
 }
 
 #[track_caller]
-fn assert_shut_out(visitor: &Visitor, code: &str) {
+pub(crate) fn assert_shut_out(visitor: &Visitor, code: &str) {
     for route in ["POST /do", "GET /events", "PUT /files?name=notes", "GET /files/0"] {
         let answer = visitor.request(route, &["Content-Type: application/json"], r#"{"do":"join","name":"back"}"#);
         let has_code = answer.head.contains(&format!("folkmoot-refusal: {code}"));
@@ -412,7 +412,7 @@ fn assert_shut_out(visitor: &Visitor, code: &str) {
 }
 
 #[track_caller]
-fn assert_signed_in(people: &[&Visitor], peer: &Peer) {
+pub(crate) fn assert_signed_in(people: &[&Visitor], peer: &Peer) {
     for person in people {
         done(&person.at(peer), &json!({"do": "say", "text": "still here"}));
     }

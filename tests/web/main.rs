@@ -40,6 +40,7 @@ mod reaching;
 mod reacting;
 mod records;
 mod renewal;
+mod retiring;
 mod revoking;
 mod roles;
 mod rooms;

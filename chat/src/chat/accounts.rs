@@ -40,7 +40,8 @@ impl Chat {
         Ok(Receipt { later: receipts[0].later, ..self.publish(registration, now.instant) })
     }
 
-    /// Revokes everybody with the name of an account, or else the one guest with a name or id. Returns a receipt for each.
+    /// Revokes everybody with the name of an account, or else the one guest with a name or id, and retires the guest
+    /// URL.
     ///
     /// # Errors
     ///
@@ -60,11 +61,10 @@ impl Chat {
                 return Err(AccountError::Ambiguous(given.into()));
             }
         }
-        if people.is_empty() {
-            return Err(AccountError::Unknown(given.into()));
-        }
+        let Some(&first) = people.first() else { return Err(AccountError::Unknown(given.into())) };
         let mut receipts = self.forbid_renewals(&people, now);
         receipts.extend(people.into_iter().map(|person| self.revoke(person, now)));
+        receipts.push(self.retire_links_of_guest(first, now));
         Ok(receipts)
     }
 

@@ -201,10 +201,30 @@ impl Chat {
     /// Makes a random token that of a guest URL. If it `replaces` the others, it revokes every URL and guest that was issued
     /// without knowing of it.
     pub fn issue_link(&mut self, token: Token, replaces: bool, now: Instant) -> Receipt {
-        if replaces {
-            return self.with_facts(now, |facts, actions| facts.replace_link(token, actions, now));
+        let mut receipt = if replaces {
+            self.with_facts(now, |facts, actions| facts.replace_link(token, actions, now))
+        } else {
+            self.publish(self.access(Access::Link(token, self.guests().secret())), now)
+        };
+        // Later facts are never dropped, so a URL for which there was no room gets none.
+        if let Some(checksum) = self.guests().accounts.retirements.checksum()
+            && self.guests().knows_link(token)
+        {
+            receipt.later = self.publish_later(&Later::LinkIssuedAfter(token.person(), checksum), now).later;
         }
-        self.publish(self.access(Access::Link(token, self.guests().secret())), now)
+        receipt
+    }
+
+    /// Keeps newcomers out of the guest URLs that a removed member knows. It may have been removed and let back in before.
+    pub fn retire_links_of_member(&mut self, member: PeerId, now: Instant) -> Receipt {
+        let person = Person::of(member);
+        let number = self.guests().accounts.retirements.count(person);
+        self.publish_later(&Later::LinksRetired(person, number), now)
+    }
+
+    /// Does the same for a removed guest. They never return, so repeating their removal retires no further URL.
+    pub(super) fn retire_links_of_guest(&mut self, guest: Person, now: Instant) -> Receipt {
+        self.publish_later(&Later::LinksRetired(guest, 0), now)
     }
 
     /// Makes a random token that of a new guest of this member, who came by the URL with the token `link`.
@@ -242,14 +262,16 @@ impl Chat {
         self.publish(self.access(Access::GuestRevoked(person)), now)
     }
 
-    /// Revokes a guest's token, and those of an account's earlier visits as a plain guest. Their files stay.
+    /// Revokes a guest's token, and those of an account's earlier visits as a plain guest, and retires the guest URL.
+    /// Their files stay.
     pub fn shut_out(&mut self, person: Person, now: Instant) -> Receipt {
         let person = self.guests().current(person);
         for visit in self.earlier_visits(person) {
             self.revoke(visit, now);
         }
-        let later = self.forbid_renewals(&[person], now).first().and_then(|receipt| receipt.later);
-        Receipt { later, ..self.revoke(person, now) }
+        self.forbid_renewals(&[person], now);
+        let revoked = self.revoke(person, now);
+        Receipt { later: self.retire_links_of_guest(person, now).later, ..revoked }
     }
 
     /// Revokes a guest's token, and retracts their files and waiting messages in the name of this member. That includes

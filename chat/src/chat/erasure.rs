@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 use group::Message;
 
 use super::Chat;
+use crate::action::Notice;
 use crate::annotation::{Annotation, Keyed};
 use crate::erasure::Eraser;
 use crate::retractions::Messages;
@@ -29,8 +30,11 @@ impl Erasing {
 }
 
 impl Chat {
-    /// Begins to erase what is retracted, and to drop the earlier topics of rooms.
+    /// Begins what waits for level 4: to erase what is retracted, to drop the earlier topics of rooms, and to retire the
+    /// guest URLs that removed people know.
     pub fn begin_erasing(&mut self) {
+        self.facts.begin_retiring_links();
+        self.actions.notify(Notice::Guests);
         self.facts.drop_superseded_rooms(&mut self.actions);
         let retractions = self.facts.hidden().retractions().clone();
         // Even without a retraction, the last run may have ended while a replaced topic was still in its files.

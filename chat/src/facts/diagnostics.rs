@@ -39,6 +39,7 @@ pub(super) fn log_later(later: &Later, guests: &Guests, hooks: &Hooks) {
         }
         Later::AccountRestored(person) => info!(name = name(person), %person, "an account is restored from a backup"),
         Later::GuestRemoved(person, by) => info!(name = name(person), %person, by = by.as_str(), "a person is removed"),
+        Later::LinksRetired(person, _) => info!(%person, "a removal retires the guest URL"),
         Later::Closed(_) => info!("the guest URL is closed"),
         Later::Reopened(_) => info!("a closing of the guest URL is undone"),
         Later::Hook(id, added) if !hooks.is_revoked(*id) => {

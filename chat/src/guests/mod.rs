@@ -100,11 +100,12 @@ pub struct Guest {
 }
 
 impl Guests {
-    /// Returns who has a token, unless it is unknown, revoked or that of a closed URL. The command `web close` keeps
+    /// Returns who has a token, unless it is unknown, revoked, or that of a closed or retired URL. Such a URL keeps
     /// newcomers out, but not those who are guests already.
     pub fn admit(&self, token: Token) -> Option<Bearer> {
         if self.is_link(token) {
-            return if self.is_closed() { None } else { Some(Bearer::Newcomer) };
+            let is_shut = self.is_closed() || self.accounts.retirements.is_retired(token);
+            return if is_shut { None } else { Some(Bearer::Newcomer) };
         }
         // A `Person` is public and has only six bytes, so it takes the whole hash to prove that the token is theirs.
         let registration =
@@ -196,7 +197,7 @@ impl Guests {
     /// Returns a guest's registration, if it admits them.
     fn valid_registration(&self, person: Person) -> Option<&Registration> {
         let registration = self.registration(person)?;
-        let admits = !self.is_revoked(person) && self.valid_links().any(|link| link == registration.link);
+        let admits = !self.is_revoked(person) && self.is_valid_link(registration.link);
         if admits { Some(registration) } else { None }
     }
 

@@ -29,12 +29,12 @@ impl Guests {
         dropped.map(|(token, _)| Fact::Access(self.generation, Access::LinkRevoked(*token))).collect()
     }
 
-    /// Returns the token of the guest URL. If several are valid, all members name the same one, which is the least.
+    /// Returns the token of the guest URL. If several are valid and not retired, all members name the least.
     pub fn link(&self) -> Option<Token> {
-        self.valid_links().next()
+        self.valid_links().find(|link| !self.accounts.retirements.is_retired(*link))
     }
 
-    /// Returns true for the token of a valid guest URL, even a closed one.
+    /// Returns true for the token of a valid guest URL, even a closed or retired one.
     pub fn is_link(&self, token: Token) -> bool {
         // The token comes from a stranger, so it is compared in a way whose timing gives nothing away.
         self.valid_links().any(|link| link.matches(token))
@@ -97,9 +97,14 @@ impl Guests {
     }
 
     /// Returns the tokens of the URLs that are not revoked, and whose secret this member accepts.
-    pub(super) fn valid_links(&self) -> impl Iterator<Item = Token> {
+    fn valid_links(&self) -> impl Iterator<Item = Token> {
         let honoured = self.links.iter().filter(|(_, secret)| self.secrets.contains(secret));
         honoured.map(|(token, _)| *token).filter(|token| !self.revoked_links.contains(token))
+    }
+
+    /// Returns true for one of the `valid_links`, without a search. Each removal adds one, and each guest needs this answer.
+    pub(super) fn is_valid_link(&self, link: Token) -> bool {
+        !self.revoked_links.contains(&link) && self.secrets.iter().any(|secret| self.links.contains(&(link, *secret)))
     }
 
     fn is_lasting(&self, link: Token) -> bool {

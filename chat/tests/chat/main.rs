@@ -3,6 +3,7 @@
 mod hooks;
 mod limits;
 mod memory;
+mod retiring;
 mod returning;
 mod roles;
 mod rooms;

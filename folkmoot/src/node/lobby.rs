@@ -129,6 +129,14 @@ impl Lobby<'_> {
         self.0.settle(vec![receipt]).await.map(drop)
     }
 
+    /// Keeps newcomers out of the guest URLs that a removed member knows.
+    #[doc(hidden)]
+    pub async fn retire_links(self, member: PeerId) -> Result<(), Ended> {
+        let receipt =
+            self.0.call(move |cx| cx.member.chat_mut().retire_links_of_member(member, cx.now.instant)).await?;
+        self.0.settle(vec![receipt]).await.map(drop)
+    }
+
     /// Tells the other members where this one serves the page.
     #[doc(hidden)]
     pub async fn serve_page(self, url: String) -> Result<(), Ended> {

@@ -53,6 +53,11 @@ impl Voters<'_> {
         self.node.call(|cx| cx.member.group().voter_view().is_among_laptops()).await
     }
 
+    /// Returns true for a member that is no person: a fixed voter, a spare or a headless observer.
+    pub async fn is_server(self, peer: PeerId) -> Result<bool, Ended> {
+        self.node.call(move |cx| cx.member.group().voter_view().is_server(peer)).await
+    }
+
     /// Returns true if a peer has a vote in a group without fixed voters.
     pub async fn is_unfixed_voter(self, peer: PeerId) -> Result<bool, Ended> {
         self.node

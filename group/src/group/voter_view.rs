@@ -110,6 +110,11 @@ impl VoterView<'_> {
         senders.iter().any(|sender| is_away(*sender) && !voters.contains(sender))
     }
 
+    /// Returns true for a fixed voter, a spare or a headless observer. Only an observer in reach says that it is headless.
+    pub fn is_server(self, peer: PeerId) -> bool {
+        self.group.engine.is_voter_or_spare(peer) || (self.group.is_observer(peer) && self.group.is_headless(peer))
+    }
+
     /// Returns true for the member of `folkmoot open` in a group without fixed voters, where people come and go.
     pub fn is_among_laptops(self) -> bool {
         self.group.engine.gate.is_laptop && self.group.charter().is_none()

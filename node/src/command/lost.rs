@@ -8,7 +8,6 @@ use super::error::CommandError;
 use super::level_watch::LevelWatch;
 use super::removal;
 use super::reply::{Outcome, Reply};
-use super::text::level::TakenBack;
 use super::text::phrases::list;
 
 /// Carries out `remove NAME --lost`.
@@ -18,10 +17,16 @@ pub(super) async fn remove(node: &Node, given: &str) -> Outcome {
     let name = awaited.map_or_else(|| lost.name.to_string(), |voter| voter.to_string());
     let id = lost.id;
     let last_copies = node.lost_files().last_copies(Some(id)).await?;
+    let is_server = node.voters().is_server(id).await?;
     let watch = LevelWatch::begin(node).await?;
     let verdict = node.voters().remove_lost(lost).await?;
-    let level = watch.end(TakenBack::Access, node).await?;
-    let (hooks, mut aftermath) = removal::ways_back(node).await?;
+    if let Err(refusal) = &verdict
+        && !matches!(refusal, GiveUpError::Awaited(_) | GiveUpError::Unfinished(_))
+    {
+        return Err(explain(refusal.clone(), |why| why));
+    }
+    let (url, level) = removal::retire_guest_url(node, id, is_server, watch).await?;
+    let (hooks, mut aftermath) = removal::ways_back(node, &url).await?;
     let warnings = Vec::from_iter(removal::files_taken(last_copies));
     for warning in &warnings {
         aftermath += &format!("; {warning}");
@@ -29,10 +34,11 @@ pub(super) async fn remove(node: &Node, given: &str) -> Outcome {
     match verdict {
         Ok(()) => {
             let notice = format!("messages get their numbers without its vote; {aftermath}");
-            Ok(Reply::Removed { id, notice, hooks, name, warnings, level })
+            Ok(Reply::Removed { id, notice, hooks, name, warnings, url, level })
         }
         Err(error) => {
             aftermath.extend(level.text.map(|text| format!("; {text}")));
+            aftermath += &url.lines();
             Err(explain(error, |why| format!("{name} is removed, but {why}. As for {name}, {aftermath}")))
         }
     }

@@ -7,11 +7,11 @@ use folkmoot::{Account, Guest, Name, NameRefusal, Node, Person, Spread, Token};
 use super::aftermath::{account_notice, fallback_notice, own_name, remaining_namesakes};
 use super::arguments::PeopleCommand;
 use super::error::CommandError;
+use super::guest_url::GuestUrl;
 use super::level_watch::LevelWatch;
 use super::reply::{Outcome, Reply};
 use super::test_page;
 use super::text::alerts::AlertReply;
-use super::text::level::TakenBack;
 use super::text::people::{Listed, PeopleReply};
 use super::wire::Closed;
 use crate::display::links::links;
@@ -79,12 +79,12 @@ async fn remove(node: &Node, given: String) -> Result<PeopleReply, CommandError>
     let name = own_name(node, person, &given);
     let watch = LevelWatch::begin(node).await?;
     let unreached = node.people().remove(&given).await?;
-    let level = watch.end(TakenBack::Access, node).await?;
+    let (url, level) = GuestUrl::after_removal(watch, node).await?;
     let namesakes = remaining_namesakes(node, &name, |_| true).await?;
     let fallback = fallback_notice(node).await?;
     let notice =
         [account, namesakes, fallback].into_iter().flatten().reduce(|first, second| format!("{first}; {second}"));
-    Ok(PeopleReply::Removed { unreached, closed: node.lobby().guests().is_closed(), notice, name: given, level })
+    Ok(PeopleReply::Removed { unreached, closed: node.lobby().guests().is_closed(), notice, name: given, url, level })
 }
 
 fn sign_in_link(
@@ -134,7 +134,7 @@ async fn list(node: &Node) -> Result<Vec<Listed>, CommandError> {
 }
 
 /// Returns the URL for people's links. A member without a page names another's.
-async fn any_page(node: &Node) -> Result<String, CommandError> {
+pub(super) async fn any_page(node: &Node) -> Result<String, CommandError> {
     let other = node.lobby().pages().await?.pop().map(|(_, url)| url);
     links().map(|links| links.bookmark.clone()).or(other).ok_or(CommandError::NoPage)
 }

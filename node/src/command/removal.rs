@@ -9,9 +9,10 @@ use member::Removable;
 
 use super::aftermath::{account_notice, fallback_notice, own_name, remaining_namesakes};
 use super::error::CommandError;
+use super::guest_url::GuestUrl;
 use super::level_watch::LevelWatch;
 use super::reply::{Outcome, Reply};
-use super::text::level::TakenBack;
+use super::text::level::{LevelNotice, TakenBack};
 use super::text::phrases::list;
 
 /// The notice about a removed guest.
@@ -20,7 +21,7 @@ const GUEST_CLEARED: &str = "their files and waiting messages are retracted";
 /// The refusal of `--files` for somebody who is no guest.
 const NO_ACCOUNT: &str = "nobody was removed: --files is only for accounts and guests, which `person list` shows";
 
-/// The addition while the guest URL is open.
+/// The addition while the guest URL is neither retired nor closed.
 const MAY_RETURN: &str =
     "; whoever has the guest URL can join again: @web new revokes it, and @web close signs nobody out";
 
@@ -60,6 +61,10 @@ pub(super) async fn remove(node: &Node, given: String, with_files: bool) -> Outc
     // After the ban, nobody can ask it what it holds.
     let present_id = if is_here { holder.as_ref().map(|holder| holder.id) } else { None };
     let last_copies = node.lost_files().last_copies(id.or(present_id)).await?;
+    let is_server = match id.or(present_id) {
+        Some(id) => node.voters().is_server(id).await?,
+        None => false,
+    };
     let watch = LevelWatch::begin(node).await?;
     let removed = match id {
         Some(id) => node.removals().remove_member(id, name.clone()).await?,
@@ -85,7 +90,8 @@ pub(super) async fn remove(node: &Node, given: String, with_files: bool) -> Outc
     if is_here && status.quorum {
         until_vote_ends(node, removed).await?;
     }
-    let (hooks, mut notice) = ways_back(node).await?;
+    let (url, level) = retire_guest_url(node, removed, is_server, watch).await?;
+    let (hooks, mut notice) = ways_back(node, &url).await?;
     let mut warnings = Vec::from_iter(files_taken(last_copies));
     warnings.extend(unaware_voters(node, &name).await?);
     warnings.iter().for_each(|warning| notice += &format!("; {warning}"));
@@ -95,8 +101,21 @@ pub(super) async fn remove(node: &Node, given: String, with_files: bool) -> Outc
     let namesakes = remaining_namesakes(node, name.as_str(), |other| other != removed).await?;
     notice += &addition(namesakes.clone());
     warnings.extend(namesakes);
-    let level = watch.end(TakenBack::Access, node).await?;
-    Ok(Reply::Removed { id: removed, notice, hooks, name: given, warnings, level })
+    Ok(Reply::Removed { id: removed, notice, hooks, name: given, warnings, url, level })
+}
+
+/// Retires the guest URL that a removed member knows, if that is a person. Replacing a server ends nobody's invitation.
+pub(super) async fn retire_guest_url(
+    node: &Node,
+    removed: PeerId,
+    is_server: bool,
+    watch: LevelWatch,
+) -> Result<(GuestUrl, LevelNotice), Ended> {
+    if is_server {
+        return Ok((GuestUrl::kept(node), watch.end(TakenBack::Access, node).await?));
+    }
+    node.lobby().retire_links(removed).await?;
+    GuestUrl::after_removal(watch, node).await
 }
 
 /// Waits for the voters to drop a removed member. If this member left before that, it could leave it the only vote.
@@ -148,7 +167,7 @@ pub(super) async fn awaited_voter(
 }
 
 /// Returns the remaining hooks, and the notice about all the ways in which a removed member could still get in.
-pub(super) async fn ways_back(node: &Node) -> Result<(Vec<Name>, String), Ended> {
+pub(super) async fn ways_back(node: &Node, url: &GuestUrl) -> Result<(Vec<Name>, String), Ended> {
     let secret = if node.status().await?.secrets.is_empty() {
         OPEN_GROUP.to_owned()
     } else if node.voters().is_among_laptops().await? {
@@ -159,7 +178,7 @@ pub(super) async fn ways_back(node: &Node) -> Result<(Vec<Name>, String), Ended>
     } else {
         format!("{SECRET_KEPT}: change the secret, as `folkmoot secret --help` says")
     };
-    let link = if node.lobby().guests().link().is_some() { LINK_KEPT } else { "" };
+    let link = if url.lets_back_in { LINK_KEPT } else { "" };
     let (hooks, hooks_kept) = remaining_hooks(node).await?;
     Ok((hooks, format!("{secret}{link}{hooks_kept}")))
 }
@@ -174,7 +193,7 @@ async fn remove_guest(node: &Node, id: PeerId, given: String, with_files: bool) 
     let name = own_name(node, Some(Person::of(id)), &given);
     let watch = LevelWatch::begin(node).await?;
     let (unreached, files) = node.lobby().remove_guest(Person::of(id), with_files).await?;
-    let level = watch.end(TakenBack::Access, node).await?;
+    let (url, level) = GuestUrl::after_removal(watch, node).await?;
     let absent_owner = match given.parse::<Name>() {
         Ok(name) => node.lobby().absent_owner(name).await,
         Err(_) => None,
@@ -189,11 +208,12 @@ async fn remove_guest(node: &Node, id: PeerId, given: String, with_files: bool) 
     let fallback = addition(fallback_notice(node).await?);
     Ok(Reply::GuestRemoved {
         id,
-        notice: [&cleared, while_open(node, MAY_RETURN), &account, &namesakes, owner, &hooks_kept, &fallback].concat(),
+        notice: [&cleared, while_open(&url, MAY_RETURN), &account, &namesakes, owner, &hooks_kept, &fallback].concat(),
         files,
         unreached,
         hooks,
         name: given,
+        url,
         level,
     })
 }
@@ -201,24 +221,25 @@ async fn remove_guest(node: &Node, id: PeerId, given: String, with_files: bool) 
 pub(super) async fn remove_as(node: &Node, moderator: Person, given: String) -> Outcome {
     let watch = LevelWatch::begin(node).await?;
     let (id, unreached, files) = node.people().remove_as(moderator, given.clone()).await?;
-    let level = watch.end(TakenBack::Access, node).await?;
+    let (url, level) = GuestUrl::after_removal(watch, node).await?;
     let name = own_name(node, Some(Person::of(id)), &given);
     let guests = node.lobby().guests();
     let is_plain_guest = |person: Person| guests.get(person).is_some() && !guests.has_had_account(person);
     let namesakes = remaining_namesakes(node, &name, |other| is_plain_guest(Person::of(other))).await?;
     Ok(Reply::GuestRemoved {
         id,
-        notice: [GUEST_CLEARED, while_open(node, MAY_RETURN_FOR_MODERATOR), &addition(namesakes)].concat(),
+        notice: [GUEST_CLEARED, while_open(&url, MAY_RETURN_FOR_MODERATOR), &addition(namesakes)].concat(),
         files,
         unreached,
         hooks: Vec::new(),
         name: given,
+        url,
         level,
     })
 }
 
-fn while_open(node: &Node, notice: &'static str) -> &'static str {
-    if node.lobby().guests().is_closed() { "" } else { notice }
+fn while_open(url: &GuestUrl, notice: &'static str) -> &'static str {
+    if url.lets_back_in { notice } else { "" }
 }
 
 fn addition(notice: Option<String>) -> String {

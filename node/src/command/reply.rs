@@ -13,6 +13,7 @@ use serde::Serialize;
 use super::doctor::DoctorReply;
 use super::error::CommandError;
 use super::fields::{self, Tagged};
+use super::guest_url::GuestUrl;
 use super::text::alerts::AlertReply;
 use super::text::hooks::HookReply;
 use super::text::inquired::Inquired;
@@ -94,6 +95,8 @@ pub(crate) enum Reply {
         hooks: Vec<Name>,
         #[serde(skip)]
         name: String,
+        #[serde(flatten)]
+        url: GuestUrl,
         #[serde(flatten)]
         level: LevelNotice,
     },
@@ -185,6 +188,8 @@ pub(crate) enum Reply {
         /// The parts of the notice that are about rare dangers. A terminal prints each by itself.
         #[serde(skip)]
         warnings: Vec<String>,
+        #[serde(flatten)]
+        url: GuestUrl,
         #[serde(flatten)]
         level: LevelNotice,
     },
@@ -327,14 +332,16 @@ pub(crate) fn shown(
             "this member's copy is deleted; the file is gone unless another member has one".into()
         }
         Ok(Reply::Files(space)) => files::space(space, format::Ids::Whole),
-        Ok(Reply::GuestRemoved { name, notice, unreached, level, .. }) => {
-            format!("{} is removed; {notice}{}{}", escape(name), notices::unreached(unreached), level.line())
+        Ok(Reply::GuestRemoved { name, notice, unreached, url, level, .. }) => {
+            let unreached = notices::unreached(unreached);
+            format!("{} is removed; {notice}{unreached}{}{}", escape(name), url.lines(), level.line())
         }
         Ok(Reply::Calculated { value }) => value.to_string(),
         Ok(Reply::Proposals { proposals }) => proposals::all(proposals),
-        Ok(Reply::Removed { id, notice, name, level, .. }) => {
+        Ok(Reply::Removed { id, notice, name, url, level, .. }) => {
             let name = escape(name);
             format!("{name} is removed (@allow {id} lets it back in, or `folkmoot allow` with that id); {notice}")
+                + &url.lines()
                 + &level.line()
         }
         Ok(Reply::Diagnosis(reply)) => reply.text(),

@@ -62,6 +62,7 @@ fn each_reply_has_its_fields() {
         hooks: Vec::new(),
         name: "bob".into(),
         warnings: Vec::new(),
+        url: Default::default(),
         level: Default::default(),
     };
     has(removed, json!({ "id": ID, "notice": "change the secret", "hooks": [] }));

@@ -72,7 +72,7 @@ impl Engine {
     }
 
     /// Returns true if the voters are fixed, and a peer is one of them or could have become one.
-    fn is_voter_or_spare(&self, peer: PeerId) -> bool {
+    pub(in crate::group) fn is_voter_or_spare(&self, peer: PeerId) -> bool {
         let log = self.cx.timeline.history().log();
         if log.fixed_voters().is_none() {
             return false;

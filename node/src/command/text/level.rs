@@ -28,6 +28,8 @@ pub(crate) enum TakenBack {
     EarlierText,
     /// A sign-in or a membership.
     Access,
+    /// The access of a person who can come back by the guest URL, until level 4 retires that.
+    GuestUrl,
 }
 
 impl LevelNotice {
@@ -48,6 +50,10 @@ pub(crate) fn notice(before: &LevelObstacles, after: Option<&LevelObstacles>, ta
         _ if !after.needs_operator && !after.is_wanted => return LevelNotice::default(),
         TakenBack::Text => "the text",
         TakenBack::EarlierText => "the earlier text",
+        TakenBack::GuestUrl => {
+            let text = format!("the guest URL is not retired yet, because that needs level 4: {}", remedies(after));
+            return LevelNotice { text: Some(text), only_hidden: false };
+        }
         TakenBack::Access if after.needs_operator || before.is_wanted => return LevelNotice::default(),
         TakenBack::Access => {
             let text = format!("the group is to rise to level 4: {}", remedies(after));

@@ -9,6 +9,7 @@ use super::level::LevelNotice;
 use super::notices;
 use super::phrases::list;
 use super::shown::Shown;
+use crate::command::guest_url::GuestUrl;
 use crate::command::wire::Closed;
 use crate::display::qr;
 
@@ -44,6 +45,8 @@ pub(crate) enum PeopleReply {
         unreached: Vec<Name>,
         #[serde(skip_serializing_if = "Option::is_none")]
         notice: Option<String>,
+        #[serde(flatten)]
+        url: GuestUrl,
         #[serde(flatten)]
         level: LevelNotice,
     },
@@ -88,11 +91,11 @@ impl PeopleReply {
                 let secret = if *is_rotating { secret.as_deref() } else { None };
                 Shown::Answer(confirmed(outcome, secret))
             }
-            Self::Removed { name, closed, unreached, notice, level } => Shown::Answer(format!(
-                "{} is signed out on every device{}\n{}{}{}",
+            Self::Removed { name, closed, unreached, notice, url, level } => Shown::Answer(format!(
+                "{} is signed out on every device{}{}{}{}",
                 escape(name),
                 notices::unreached(unreached),
-                door(closed),
+                if *closed || url.lets_back_in { format!("\n{}", door(closed)) } else { url.lines() },
                 notice.as_ref().map(|notice| format!("\n{notice}")).unwrap_or_default(),
                 level.line()
             )),
