@@ -86,7 +86,10 @@ pub enum KeepError {
     #[error("`{}` is both an account and a member, so nothing was sent: rename the member, or use an id", group::text::quote(.0))]
     Ambiguous(String),
     /// The name is that of several accounts, which members have added or renewed without knowing of each other.
-    #[error("two accounts are called {0}, so nothing was sent: if they are one person, `person renew {0}` joins them")]
+    #[error(
+        "two accounts are called {0}, so nothing was sent: somebody who runs a member must remove one, or if they are one \
+         person, run `person renew {0}`"
+    )]
     Duplicated(Name),
     /// The recipient's account has ended with the guest URL, and is neither confirmed nor renewed.
     #[error("{0} cannot sign in until a member confirms the link or runs `person renew {0}`: nothing was sent")]
@@ -222,7 +225,7 @@ impl Mailbox {
         self.letters.iter_mut().filter_map(|letter| letter.to.review_role(&is_guest).then(|| letter.record())).collect()
     }
 
-    /// Follows authors and recipients whose accounts were added again. Returns the changed records.
+    /// Follows authors and recipients whose accounts were renewed. Returns the changed records.
     pub(crate) fn readdress(&mut self, current_id: impl Fn(PeerId) -> PeerId) -> Vec<Record> {
         let mut records = Vec::new();
         for letter in &mut self.letters {

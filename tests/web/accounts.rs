@@ -264,7 +264,7 @@ fn a_private_message_to_a_name_of_two_accounts_is_refused_with_the_remedy() {
     mesh.join("alice");
     eventually("alice knows both", || output_at(&mesh, "alice", "person list", 0).matches("ana ").count() == 2);
     for line in ["msg ana psst", "msg --keep ana psst"] {
-        assert!(output_at(&mesh, "alice", line, 1).contains("`person renew ana` joins them"), "{line}");
+        assert!(output_at(&mesh, "alice", line, 1).contains("run `person renew ana`"), "{line}");
     }
     output_at(&mesh, "alice", "person renew ana", 0);
     output_at(&mesh, "alice", "msg --keep ana psst", 0);
@@ -283,7 +283,7 @@ fn the_501st_account_is_refused_until_another_is_removed() {
 }
 
 #[test]
-fn web_new_names_the_accounts_that_it_ends_and_doctor_does_until_each_is_added_or_removed() {
+fn web_new_names_the_accounts_that_it_ends_and_doctor_does_until_each_is_renewed_or_removed() {
     let mesh = durable_mesh(&["alice", "bob"]);
     let ended = ["ana", "ben"].map(|name| account(mesh.peer("alice"), name));
     output_at(&mesh, "alice", "web close", 0);
@@ -297,7 +297,10 @@ fn web_new_names_the_accounts_that_it_ends_and_doctor_does_until_each_is_added_o
     };
     eventually("doctor names both", || lapsed().as_deref() == Some("ana, ben"));
     assert_eq!(output_at(&mesh, "bob", "person list", 0).matches("lapsed: confirm or renew").count(), 2);
-    output_at(&mesh, "alice", "person add ana", 0);
+    // A namesake would get her private messages.
+    assert!(output_at(&mesh, "alice", "person add ana", 1).contains("has an account already"));
+    assert!(output_at(&mesh, "alice", "msg ana psst", 1).contains("ana cannot sign in"));
+    output_at(&mesh, "alice", "person renew ana", 0);
     eventually("doctor names the other", || lapsed().as_deref() == Some("ben"));
     output_at(&mesh, "alice", "person remove ben", 0);
     eventually("doctor names nobody", || lapsed().is_none());

@@ -16,8 +16,7 @@ use crate::mention::EVERYONE;
 use crate::people::{Known, Role};
 
 impl Chat {
-    /// Makes a random token that of a new account, which lasts as long as the guest URL with the token `link`. It
-    /// inherits the private messages of a lapsed account with that name.
+    /// Makes a random token that of a new account, which lasts as long as the guest URL with the token `link`.
     ///
     /// # Errors
     ///
@@ -169,8 +168,7 @@ impl Chat {
         let guests = self.guests();
         // A guest who has just been removed may still be on the way out.
         let stays = |known: &&Known| known.role != Role::Guest || guests.get(Person::of(known.id)).is_some();
-        // Adding a lapsed account again renews it.
-        if guests.reserved(name.as_str()).is_some_and(|owner| guests.account(owner.person()).is_some()) {
+        if guests.reserved(name.as_str()).is_some() {
             Err(AccountError::Exists(name.clone()))
         } else if Hook::is_author(name) || EVERYONE.contains(&name.key().as_str()) {
             Err(AccountError::Special(name.clone()))

@@ -97,7 +97,7 @@ impl Guests {
         self.accounts.iter().filter(move |account| self.is_valid(account) || is_meant_by_name(account))
     }
 
-    /// Returns the accounts whose tokens have ended with their URL, and that nobody has removed or added again.
+    /// Returns the accounts whose tokens have ended with their URL, and that nobody has removed or renewed.
     pub fn lapsed_accounts(&self) -> impl Iterator<Item = &Account> {
         self.all_accounts().filter(|account| !self.is_valid(account))
     }

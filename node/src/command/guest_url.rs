@@ -43,10 +43,14 @@ impl GuestUrl {
         Self { link: None, lets_back_in: !guests.is_closed() && guests.link().is_some(), is_closed: guests.is_closed() }
     }
 
-    /// Returns the sentence that gives the new URL. A closed one is of no use yet.
+    /// Returns the sentence that gives the new URL.
     pub(crate) fn text(&self) -> Option<String> {
-        let link = self.link.as_ref().filter(|_| !self.is_closed)?;
-        Some(format!("the former guest URL admits nobody new, so invite people with this one:\n{link}"))
+        let link = self.link.as_ref()?;
+        Some(if self.is_closed {
+            format!("the former guest URL is retired, and this one admits nobody new until `web open`:\n{link}")
+        } else {
+            format!("the former guest URL admits nobody new, so invite people with this one:\n{link}")
+        })
     }
 
     /// Returns the same as further lines of a reply, or nothing.

@@ -5,8 +5,8 @@ use std::io;
 use std::path::PathBuf;
 
 use folkmoot::{
-    Delivery, FileError, MessageId, MessageKey, MsgError, Node, PostError, Posts, Query, SentFile, Speaker, Timestamp,
-    User,
+    Delivery, FileError, KeepError, MessageId, MessageKey, MsgError, Node, Person, PostError, Posts, Query, SentFile,
+    Speaker, Timestamp, User,
 };
 use transport::runtime;
 
@@ -37,8 +37,12 @@ pub(super) async fn msg(
         }
         Err(MsgError::UnknownMember(_)) if node.lobby().guests().reserved(&to).is_some() => {
             // This fails if somebody else has the name too.
-            node.people().find(to.clone()).await?;
-            Err(CommandError::Away(to))
+            let id = node.people().find(to.clone()).await?;
+            match node.lobby().guests().lapsed(Person::of(id)) {
+                // No message waits for a lapsed account, so the advice to keep it would be wrong.
+                Some(account) => Err(KeepError::Lapsed(account.name).into()),
+                None => Err(CommandError::Away(to)),
+            }
         }
         Err(error) => Err(error.into()),
     }

@@ -20,7 +20,7 @@ pub(super) const FULL: Refusal =
 pub(super) const GONE: Refusal =
     Refusal::new(StatusCode::SERVICE_UNAVAILABLE, "this member does not answer, or has left");
 const CLOSED: Refusal =
-    Refusal::new(StatusCode::UNAUTHORIZED, "this needs the token of a sign-in link: the guest URL admits nobody new")
+    Refusal::new(StatusCode::UNAUTHORIZED, "this needs the token of another link: this guest URL admits nobody new")
         .with_code("closed");
 const LAPSED: Refusal = Refusal {
     why: "this needs the token of a link, and this one has ended: ask a member to confirm or renew it",

@@ -97,9 +97,9 @@ ACTIONS:
     test NAME         Send that person a test notification now, by running this
                       member's --notify-person command.
     remove NAME       Sign an account or a guest out for good. An account's
-                      private messages are deleted, and its public ones stay.
-                      Run `web close` first, or the person can return as a
-                      guest.
+                      private messages are deleted. Public messages and files
+                      stay. The reply gives a new guest URL, because the
+                      person knows the former one.
 
 EXAMPLES:
     folkmoot person add ana --moderator

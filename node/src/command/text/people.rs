@@ -95,7 +95,11 @@ impl PeopleReply {
                 "{} is signed out on every device{}{}{}{}",
                 escape(name),
                 notices::unreached(unreached),
-                if *closed || url.lets_back_in { format!("\n{}", door(closed)) } else { url.lines() },
+                if url.text().is_none() && (*closed || url.lets_back_in) {
+                    format!("\n{}", door(closed))
+                } else {
+                    url.lines()
+                },
                 notice.as_ref().map(|notice| format!("\n{notice}")).unwrap_or_default(),
                 level.line()
             )),
