@@ -194,6 +194,8 @@ def admit_guests(alice: Member) -> Json:
     alice.ask("retract", message=dora.act("say", text="hunter2, says a guest")["message"])
     alice.ask("remove", name="eve")
     revoked = {"url": old_door.token, "eve": eve.token, "fay": fay.token}
+    # From level 4 on, the removal has retired the guest URL.
+    door = Visitor(alice.ask("web")["link"])
     return {"tokens": {"url": door.token, "dora": dora.token}, "revoked_tokens": revoked}
 
 
@@ -235,7 +237,7 @@ def record_saved(site: Site, programs: Path) -> Json:
     for name in ["lapsed", "renewed"]:
         alice.ask("person", add=name)
     door = Visitor(alice.ask("web", new=True)["link"])
-    tokens = {"url": door.token, "renewed": alice.ask("person", add="renewed")["token"]}
+    tokens = {"url": door.token, "renewed": alice.ask("person", renew="renewed")["token"]}
     alice.ask("web", close=True)
     expected = {"invitation": invitation, "tokens": tokens, "people": people.describe(alice)}
     ids = {}

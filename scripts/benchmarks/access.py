@@ -99,6 +99,8 @@ class Store:
         with self.times.of("admitting a guest"):
             self.door.join(f"guest-{number}")
         self.owner.act("remove", name=f"guest-{number}")
+        # The removal has retired the guest URL.
+        _, self.door = links(self.member)
         self.export()
 
     def export(self) -> None:

@@ -135,7 +135,9 @@ class Belongings:
             denied("an ended link", partial(host.visit(token).act, "whoami"))
         for token in self.ended_hooks:
             denied("a revoked hook", partial(host.fetch, f"/hooks/{token}", "still here"))
-        denied("the closed guest URL", partial(host.visit(self.guest_link).join, "stranger"))
+        # A removal retires the first guest URL, so only the present one shows that it is still closed.
+        for link in (self.guest_link, host.ask("web")["link"].split("#")[1]):
+            denied("the closed guest URL", partial(host.visit(link).join, "stranger"))
         people = host.ask("person")
         same(people["closed"], True)
         same(sorted(row["name"] for row in people["people"]), sorted(self.links))
