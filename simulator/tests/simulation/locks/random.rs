@@ -24,7 +24,7 @@ fn locks_keep_their_promises_whatever_happens() {
 
 #[test]
 fn successive_holders_resume_before_their_members_have_a_history() {
-    let [.., resumptions, _] = play_all(&[132], play)[0];
+    let [.., resumptions, _] = play_all(&[1021], play)[0];
     assert!(resumptions >= 2);
 }
 
