@@ -82,6 +82,11 @@ impl Revocations {
         Ok(())
     }
 
+    /// Returns true once any process has revoked a guest by name.
+    pub fn has_revoked_anybody(&self) -> bool {
+        !self.revoked.is_empty()
+    }
+
     /// Returns all tokens so far.
     pub fn tokens(&self) -> Vec<Token> {
         self.issued.keys().copied().collect()

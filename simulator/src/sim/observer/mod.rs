@@ -83,7 +83,10 @@ impl Observer {
             salvaged::check_skip(&skip, disks.flat_map(|disk| disk.displaced()))?;
         }
         let Application { guests, job, wants_guard, .. } = &process.application;
-        self.invariants.revocations.note_judged(run, |token| guests.admit(token).is_some())?;
+        // A removal retires the guest URL only for newcomers. It must stay valid, because its guests depend on that.
+        let may_be_retired = self.invariants.revocations.has_revoked_anybody();
+        let is_valid = |token| guests.admit(token).is_some() || (may_be_retired && guests.is_link(token));
+        self.invariants.revocations.note_judged(run, is_valid)?;
         if others.founders().is_some() && *wants_guard {
             Services::check_guard(
                 job.map(|job| (job.ballot, job.until)),
