@@ -58,7 +58,7 @@ fn the_messages_of_a_lapsed_account_move_to_a_new_host() {
     start_host(&mut mesh, "alice", &[]);
     eventually("the new host has it", || is_on_disk(&mesh, "alice", "still unread"));
     mesh.leave("bob");
-    assert_eq!(first_message(&add(&mesh, "ana"))["text"], "still unread");
+    assert_eq!(first_message(&renew(&mesh, "ana"))["text"], "still unread");
 }
 
 #[test]
@@ -78,17 +78,17 @@ fn a_personal_page_gets_no_copy() {
 }
 
 #[test]
-fn accounts_that_are_added_again_continue_their_conversation() {
+fn accounts_that_are_renewed_after_a_lapse_continue_their_conversation() {
     let mut mesh = start_hosts(&["alice"]);
     let [ana, _] = ["ana", "ben"].map(|name| add(&mesh, name));
     write(&ana, "ben", "question");
     mesh.output("alice", &["web", "new"]);
-    add(&mesh, "ben");
+    renew(&mesh, "ben");
     mesh.output("alice", &["web", "new"]);
     mesh.peer("alice").kill();
     start_host(&mut mesh, "alice", &[]);
 
-    let [ana, ben] = ["ana", "ben"].map(|name| add(&mesh, name));
+    let [ana, ben] = ["ana", "ben"].map(|name| renew(&mesh, name));
     let question = first_message(&ben);
     assert_eq!(question["text"], "question");
     write(&ben, question["from_id"].as_str().unwrap(), "answer");
@@ -120,7 +120,15 @@ fn the_removal_of_a_guest_retracts_what_waits_in_a_record() {
 }
 
 fn add(mesh: &Cluster, name: &str) -> Visitor {
-    let reply: Value = serde_json::from_str(&mesh.output("alice", &["person", "add", name, "--json"])).unwrap();
+    issue_link(mesh, "add", name)
+}
+
+fn renew(mesh: &Cluster, name: &str) -> Visitor {
+    issue_link(mesh, "renew", name)
+}
+
+fn issue_link(mesh: &Cluster, action: &str, name: &str) -> Visitor {
+    let reply: Value = serde_json::from_str(&mesh.output("alice", &["person", action, name, "--json"])).unwrap();
     Visitor::with_link(reply["url"].as_str().unwrap())
 }
 
