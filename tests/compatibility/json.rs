@@ -37,7 +37,7 @@ fn replies_and_events_keep_their_fields_and_codes() {
         for name in ["alice", "bob", "carol"] {
             let launch = mesh.through_first(name).using(version).with("--secret-file", secret.path().display());
             let launch = launch.with("--control", directory.path().join(name).display());
-            mesh.start(launch.with("--web", 0).with("--gateway", 0)).ready();
+            mesh.start(launch.with("--web", 0).with("--gateway", 0).switch("--gateway-no-token")).ready();
         }
         until_voters(&mesh, 3);
         mesh.all_linked();
