@@ -160,10 +160,18 @@ fn texts(page: &Page) -> Vec<&str> {
 /// Copies a directory while it is in use: the result is what the end of the process would leave at this moment.
 fn copy(from: &Path, to: &Path) {
     fs::create_dir_all(to).unwrap();
-    for file in fs::read_dir(from).unwrap() {
-        let file = file.unwrap();
-        if file.file_type().unwrap().is_file() {
-            fs::copy(file.path(), to.join(file.file_name())).unwrap();
+    // A checkpoint between the copies of a database and of its log would give a state that no crash can leave.
+    loop {
+        let mut copied = Vec::new();
+        for file in fs::read_dir(from).unwrap() {
+            let file = file.unwrap();
+            if file.file_type().unwrap().is_file() {
+                fs::copy(file.path(), to.join(file.file_name())).unwrap();
+                copied.push(file.file_name());
+            }
+        }
+        if copied.iter().all(|name| fs::read(from.join(name)).ok() == fs::read(to.join(name)).ok()) {
+            return;
         }
     }
 }
