@@ -2,6 +2,11 @@
 
 use folkmoot::{Ended, Name, Node, PeerId, Person};
 
+use super::level_watch::LevelWatch;
+use super::text::guest_url::GuestUrl;
+use super::text::level::{LevelNotice, TakenBack};
+use crate::display::links::links;
+
 /// Returns the notice for an account that was not given by its own name. Call this before the removal.
 pub(super) fn account_notice(node: &Node, person: Person, given: &str) -> Option<String> {
     let guests = node.lobby().guests();
@@ -42,4 +47,30 @@ pub(super) async fn fallback_notice(node: &Node) -> Result<Option<String>, Ended
     let removed = node.hooks().removed_fallback().await?;
     Ok(removed
         .map(|name| format!("--notify-fallback still names {name}, so alerts may page nobody: change it on each host")))
+}
+
+/// Looks at the guest URL once a person is removed. Also returns the notice about the level, which that may have raised.
+pub(super) async fn guest_url_after_removal(watch: LevelWatch, node: &Node) -> Result<(GuestUrl, LevelNotice), Ended> {
+    let mut url = kept_guest_url(node);
+    if node.level_obstacles().await?.is_none() {
+        url.lets_back_in = false;
+        if let Some(page) = page_url(node).await? {
+            url.link = Some(format!("{page}#{}", node.lobby().link().await?));
+        }
+    }
+    let level = watch.end(if url.lets_back_in { TakenBack::GuestUrl } else { TakenBack::Access }, node).await?;
+    Ok((url, level))
+}
+
+/// Looks at the guest URL after a removal that does not retire it.
+pub(super) fn kept_guest_url(node: &Node) -> GuestUrl {
+    let guests = node.lobby().guests();
+    let is_closed = guests.is_closed();
+    GuestUrl { link: None, lets_back_in: !is_closed && guests.link().is_some(), is_closed }
+}
+
+/// Returns the URL for people's links. A member without a page names another's.
+pub(super) async fn page_url(node: &Node) -> Result<Option<String>, Ended> {
+    let other = node.lobby().pages().await?.pop().map(|(_, url)| url);
+    Ok(links().map(|links| links.bookmark.clone()).or(other))
 }

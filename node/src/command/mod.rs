@@ -19,7 +19,6 @@ pub(crate) mod failed_disks;
 mod fields;
 mod file_names;
 mod files;
-pub(crate) mod guest_url;
 mod handles;
 mod held;
 mod hooks;

@@ -4,10 +4,11 @@ use std::collections::BTreeSet;
 
 use folkmoot::{Account, Guest, Name, NameRefusal, Node, Person, Spread, Token};
 
-use super::aftermath::{account_notice, fallback_notice, own_name, remaining_namesakes};
+use super::aftermath::{
+    account_notice, fallback_notice, guest_url_after_removal, own_name, page_url, remaining_namesakes,
+};
 use super::arguments::PeopleCommand;
 use super::error::CommandError;
-use super::guest_url::GuestUrl;
 use super::level_watch::LevelWatch;
 use super::reply::{Outcome, Reply};
 use super::test_page;
@@ -79,7 +80,7 @@ async fn remove(node: &Node, given: String) -> Result<PeopleReply, CommandError>
     let name = own_name(node, person, &given);
     let watch = LevelWatch::begin(node).await?;
     let unreached = node.people().remove(&given).await?;
-    let (url, level) = GuestUrl::after_removal(watch, node).await?;
+    let (url, level) = guest_url_after_removal(watch, node).await?;
     let namesakes = remaining_namesakes(node, &name, |_| true).await?;
     let fallback = fallback_notice(node).await?;
     let notice =
@@ -133,8 +134,6 @@ async fn list(node: &Node) -> Result<Vec<Listed>, CommandError> {
     Ok(people)
 }
 
-/// Returns the URL for people's links. A member without a page names another's.
-pub(super) async fn any_page(node: &Node) -> Result<String, CommandError> {
-    let other = node.lobby().pages().await?.pop().map(|(_, url)| url);
-    links().map(|links| links.bookmark.clone()).or(other).ok_or(CommandError::NoPage)
+async fn any_page(node: &Node) -> Result<String, CommandError> {
+    page_url(node).await?.ok_or(CommandError::NoPage)
 }

@@ -7,11 +7,13 @@ use folkmoot::{Ended, Name, Node, PeerId, Person, RemoveError, RemoveRefusal, ru
 use group::AwaitedVoter;
 use member::Removable;
 
-use super::aftermath::{account_notice, fallback_notice, own_name, remaining_namesakes};
+use super::aftermath::{
+    account_notice, fallback_notice, guest_url_after_removal, kept_guest_url, own_name, remaining_namesakes,
+};
 use super::error::CommandError;
-use super::guest_url::GuestUrl;
 use super::level_watch::LevelWatch;
 use super::reply::{Outcome, Reply};
+use super::text::guest_url::GuestUrl;
 use super::text::level::{LevelNotice, TakenBack};
 use super::text::phrases::list;
 
@@ -112,10 +114,10 @@ pub(super) async fn retire_guest_url(
     watch: LevelWatch,
 ) -> Result<(GuestUrl, LevelNotice), Ended> {
     if is_server {
-        return Ok((GuestUrl::kept(node), watch.end(TakenBack::Access, node).await?));
+        return Ok((kept_guest_url(node), watch.end(TakenBack::Access, node).await?));
     }
     node.lobby().retire_links(removed).await?;
-    GuestUrl::after_removal(watch, node).await
+    guest_url_after_removal(watch, node).await
 }
 
 /// Waits for the voters to drop a removed member. If this member left before that, it could leave it the only vote.
@@ -193,7 +195,7 @@ async fn remove_guest(node: &Node, id: PeerId, given: String, with_files: bool) 
     let name = own_name(node, Some(Person::of(id)), &given);
     let watch = LevelWatch::begin(node).await?;
     let (unreached, files) = node.lobby().remove_guest(Person::of(id), with_files).await?;
-    let (url, level) = GuestUrl::after_removal(watch, node).await?;
+    let (url, level) = guest_url_after_removal(watch, node).await?;
     let absent_owner = match given.parse::<Name>() {
         Ok(name) => node.lobby().absent_owner(name).await,
         Err(_) => None,
@@ -221,7 +223,7 @@ async fn remove_guest(node: &Node, id: PeerId, given: String, with_files: bool) 
 pub(super) async fn remove_as(node: &Node, moderator: Person, given: String) -> Outcome {
     let watch = LevelWatch::begin(node).await?;
     let (id, unreached, files) = node.people().remove_as(moderator, given.clone()).await?;
-    let (url, level) = GuestUrl::after_removal(watch, node).await?;
+    let (url, level) = guest_url_after_removal(watch, node).await?;
     let name = own_name(node, Some(Person::of(id)), &given);
     let guests = node.lobby().guests();
     let is_plain_guest = |person: Person| guests.get(person).is_some() && !guests.has_had_account(person);

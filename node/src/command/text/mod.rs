@@ -4,6 +4,7 @@ pub(crate) mod alerts;
 mod emphasis;
 pub(crate) mod files;
 pub(crate) mod format;
+pub(crate) mod guest_url;
 pub(crate) mod history;
 pub(crate) mod hooks;
 mod ids;

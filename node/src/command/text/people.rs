@@ -5,11 +5,11 @@ use folkmoot::{ConfirmedAccounts, Name, Spread};
 use serde::Serialize;
 
 use super::format::table;
+use super::guest_url::GuestUrl;
 use super::level::LevelNotice;
 use super::notices;
 use super::phrases::list;
 use super::shown::Shown;
-use crate::command::guest_url::GuestUrl;
 use crate::command::wire::Closed;
 use crate::display::qr;
 
