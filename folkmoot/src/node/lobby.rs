@@ -132,8 +132,7 @@ impl Lobby<'_> {
     /// Keeps newcomers out of the guest URLs that a removed member knows.
     #[doc(hidden)]
     pub async fn retire_links(self, member: PeerId) -> Result<(), Ended> {
-        let receipt =
-            self.0.call(move |cx| cx.member.chat_mut().retire_links_of_member(member, cx.now.instant)).await?;
+        let receipt = self.0.call(move |cx| cx.member.retire_links(member, cx.now)).await?;
         self.0.settle(vec![receipt]).await.map(drop)
     }
 

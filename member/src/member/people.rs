@@ -61,6 +61,11 @@ impl Member {
         self.chat_mut().remove_person(given, now.instant)
     }
 
+    /// Keeps newcomers out of the guest URLs that a removed member knows.
+    pub fn retire_links(&mut self, member: PeerId, now: Now) -> Receipt {
+        self.chat_mut().retire_links_of_member(member, now.instant)
+    }
+
     /// Closes the guest URL to newcomers under a random number, or opens it with `None`.
     pub fn set_closed(&mut self, closing: Option<u64>, now: Now) -> Vec<Receipt> {
         match closing {
