@@ -62,7 +62,8 @@ fn beyond_this_machine_a_gateway_needs_a_token_and_the_word_that_it_is_in_clear(
 
 #[test]
 fn in_a_group_with_a_secret_even_a_gateway_on_loopback_needs_a_token_or_its_waiver() {
-    let (folder, mut mesh) = (tempfile::tempdir().unwrap(), Cluster::empty());
+    let folder = tempfile::tempdir().unwrap();
+    let mut mesh = Cluster::empty();
     let secret = SecretFile::create(folder.path().join("secret"), Secrets::new(Secret::random())).unwrap();
     let with_gateway = |launch: Launch| launch.with("--secret-file", secret.path().display()).with("--gateway", 0);
 
