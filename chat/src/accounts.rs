@@ -86,6 +86,9 @@ pub enum AccountError {
     /// The account has several lapsed links, and only one of them may work again.
     #[error("nothing was confirmed, because {0} has two accounts: if they are one person, run `person renew {0}`")]
     Duplicated(Name),
+    /// The caller's token has ended during the request.
+    #[error("nothing was done: this sign-in has ended")]
+    SignedOut,
 }
 
 /// The facts about accounts, and about closing and retiring the guest URL. Replacing that URL voids none of them.

@@ -9,6 +9,7 @@ mod inspect;
 pub(crate) mod links;
 mod names;
 mod sending;
+mod signing_in;
 mod unseen;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -12,6 +12,7 @@ use crate::hooks::{Binding, Hook};
 use crate::id::{FileId, HookId, Person, Token};
 use crate::record::{Record, encode};
 use crate::rooms::Room;
+use crate::sign_ins::SignInFact;
 use crate::topic::Topic;
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
@@ -122,6 +123,8 @@ pub(crate) enum Later {
     LinksRetired(Person, u64),
     /// The guest URL with this hash was issued after the removals with this checksum.
     LinkIssuedAfter(Person, u64),
+    /// A person has signed a browser in or out.
+    SignIn(SignInFact),
 }
 
 /// A file with the message that brings it.
@@ -166,6 +169,17 @@ impl LaterFact {
 
     pub(crate) fn record(&self, is_kept: bool) -> Record {
         if is_kept { Record::put(Record::LATER, self, &()) } else { Record::delete(Record::LATER, self) }
+    }
+}
+
+impl Record {
+    /// Returns true for the deletion of a topic that has been replaced. Sign-ins are deleted too, but have no text.
+    pub fn erases_topic(&self) -> bool {
+        if self.value.is_some() || self.kind != Self::LATER {
+            return false;
+        }
+        let fact = overlay::decode::<LaterFact>(&self.key).ok().and_then(|fact| fact.read());
+        !matches!(fact, Some(Later::SignIn(_)))
     }
 }
 

@@ -3,6 +3,7 @@
 //! The *released* set is that of version 0.1.1, whose kinds and size are fixed. The *later* set takes everything else.
 
 mod diagnostics;
+mod dropping;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -72,9 +73,10 @@ pub(crate) struct Facts {
     alignment: Alignment,
     hooks: Hooks,
     rooms: Arc<RoomList>,
-    /// The changes of rooms that later ones have replaced. This is `None` from level 4 on, where they are dropped.
-    /// Until then they stay, because version 0.1.6 never drops one, and would compare digests for ever.
-    superseded_rooms: Option<Vec<Room>>,
+    /// The facts about rooms and sign-ins that others have replaced. They are [dropped](dropping) at level 4.
+    superseded: Vec<Later>,
+    /// True if somebody's sign-ins may have become useless.
+    may_have_spent_sign_ins: bool,
     edits: Edits,
     secret_order: SecretOrder,
     topic: Option<Topic>,
@@ -97,7 +99,8 @@ impl Facts {
             alignment: Alignment::default(),
             hooks: Hooks::default(),
             rooms: Arc::default(),
-            superseded_rooms: Some(Vec::new()),
+            superseded: Vec::new(),
+            may_have_spent_sign_ins: false,
             edits: Edits::default(),
             secret_order: SecretOrder::default(),
             topic: None,
@@ -185,8 +188,8 @@ impl Facts {
         let later = fact.read();
         let is_superseded = match &later {
             Some(Later::Topic(topic)) => Some(topic) < self.topic.as_ref(),
-            Some(Later::Room(room)) => self.superseded_rooms.is_none() && self.rooms.supersedes(room),
-            _ => false,
+            Some(other) => self.would_drop(other),
+            None => false,
         };
         let is_news = fact.is_within_limit() && !is_superseded && self.later.insert(fact, now);
         if is_news {
@@ -275,21 +278,8 @@ impl Facts {
                 }
             }
         }
+        self.drop_spent_sign_ins(actions);
         std::mem::take(&mut self.changes)
-    }
-
-    /// Drops the changes of rooms that later ones have replaced, now and from now on.
-    pub(crate) fn drop_superseded_rooms(&mut self, actions: &mut Actions) {
-        for room in self.superseded_rooms.take().unwrap_or_default() {
-            let fact = LaterFact::new(&Later::Room(room));
-            self.later.remove(&fact);
-            actions.store([fact.record(false)]);
-        }
-    }
-
-    /// Lets the removals retire guest URLs, including those that are known already.
-    pub(crate) fn begin_retiring_links(&mut self) {
-        self.change_accounts().retirements.is_in_force = true;
     }
 
     pub(crate) fn end_replay(&mut self) {
@@ -387,6 +377,7 @@ impl Facts {
                     diagnostics::log_access(generation, &access, &self.guests);
                 }
                 self.changes.push(Change::Guests);
+                self.may_have_spent_sign_ins |= generation > self.guests.generation();
                 if let Access::Guest(registration) = &access {
                     self.alignment.review(registration.person());
                 }
@@ -407,7 +398,8 @@ impl Facts {
                 return self.topic.replace(topic).map(Later::Topic);
             }
             Later::Hook(id, hook) => self.hooks.add(id, hook),
-            Later::Room(room) => return self.index_room(room).map(Later::Room),
+            Later::Room(room) => return self.index_room(room),
+            Later::SignIn(fact) => return self.index_sign_in(fact),
             Later::Edited(version, id) => {
                 self.edits.add(version, id);
                 // A later version that was known first replaces this one too.
@@ -462,22 +454,9 @@ impl Facts {
         None
     }
 
-    /// Applies a change of a room. Returns the one that is to be dropped for it.
-    fn index_room(&mut self, room: Room) -> Option<Room> {
-        let current = self.rooms.get(&room).cloned();
-        let superseded = if Arc::make_mut(&mut self.rooms).apply(&room) {
-            self.changes.push(Change::Room(room));
-            current
-        } else {
-            Some(room)
-        };
-        let Some(kept) = &mut self.superseded_rooms else { return superseded };
-        kept.extend(superseded);
-        None
-    }
-
     fn change_account(&mut self, person: Person) -> &mut Accounts {
         self.alignment.review(person);
+        self.may_have_spent_sign_ins = true;
         self.change_accounts()
     }
 

@@ -106,6 +106,12 @@ impl Token {
         HookId(blake3::derive_key("folkmoot hook token v1", &self.0))
     }
 
+    /// Returns the link that a browser with this token shows in a round. It gives nothing away about the token.
+    pub(crate) fn derive_link(self, round: u64) -> Self {
+        let key = blake3::derive_key("folkmoot device link v1", &[&self.0[..], &round.to_be_bytes()].concat());
+        Self(*key.first_chunk().expect("a key has 32 bytes"))
+    }
+
     pub(crate) fn digest(self) -> [u8; 32] {
         blake3::derive_key("folkmoot guest token v1", &self.0)
     }

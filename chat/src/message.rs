@@ -126,6 +126,23 @@ pub(crate) mod tests {
     }
 
     #[test]
+    fn the_facts_about_sign_ins_keep_their_layout() {
+        use crate::sign_ins::{BrowserKind, Grant, Holder, SignInFact, Slot, Sweep};
+        let person = Person([3; 6]);
+        let issuer = overlay::PeerId::new(uuid::Uuid::from_u128(4));
+        let slot = Slot { person, issuer, number: 5 };
+        let holder = Holder::Browser(BrowserKind(8));
+        let grant = Grant { slot, version: 6, is_ended: true, digest: [7; 32], holder, round: 9, generation: 10 };
+        let layout = (30_u32, 0_u32, ([3_u8; 6], issuer, 5_u8), 6_u64, true, [7_u8; 32], (1_u32, 8_u8), 9_u64, 10_u64);
+        assert_eq!(encode(&Later::SignIn(SignInFact::Granted(grant))), encode(&layout));
+        let sweep = Sweep { person, browser: BrowserKind(8), round: 9, generation: 10 };
+        assert_eq!(
+            encode(&Later::SignIn(SignInFact::Swept(sweep))),
+            encode(&(30_u32, 1_u32, [3_u8; 6], 8_u8, 9_u64, 10_u64))
+        );
+    }
+
+    #[test]
     fn the_facts_about_recoveries_keep_their_bytes() {
         let time = group::Timestamp::from_millis(7);
         assert_eq!(encode(&Later::RestoredTo(time)), encode(&(21_u32, 7_u64)));

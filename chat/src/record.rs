@@ -70,11 +70,6 @@ impl Record {
             || self.value.is_none() && [Self::KEPT, Self::UNSEEN, Self::UNREAD].contains(&&*self.kind)
     }
 
-    /// Returns true for the deletion of a topic that has been replaced. No other later fact is ever deleted.
-    pub fn erases_topic(&self) -> bool {
-        self.value.is_none() && self.kind == Self::LATER
-    }
-
     /// Returns a row with a key and a value, each of which must fit a message.
     pub fn put(kind: &str, key: &impl Serialize, value: &impl Serialize) -> Self {
         Self { value: Some(encode(value)), ..Self::delete(kind, key) }

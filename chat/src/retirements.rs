@@ -20,8 +20,6 @@ pub(crate) struct Retirements {
     checksum: u64,
     /// The start of the hash of each URL's token, with its issuer's checksum. The token itself would go into backups.
     issued: BTreeSet<(Person, u64)>,
-    /// True from level 4 on. Until then, members of 0.1.6 would go on handing out the retired URL.
-    pub(crate) is_in_force: bool,
 }
 
 impl Retirements {
@@ -49,6 +47,6 @@ impl Retirements {
 
     /// Returns true if a removed person may know the guest URL with this token.
     pub(crate) fn is_retired(&self, link: Token) -> bool {
-        self.is_in_force && self.checksum().is_some_and(|checksum| !self.issued.contains(&(link.person(), checksum)))
+        self.checksum().is_some_and(|checksum| !self.issued.contains(&(link.person(), checksum)))
     }
 }

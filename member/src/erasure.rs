@@ -43,7 +43,7 @@ impl Erasure {
     pub(crate) fn erase_in_memory(&mut self, chat: &mut Chat, group: &mut Group, now: Now) -> bool {
         let begins = must_begin(chat, group);
         if begins {
-            chat.begin_erasing();
+            chat.begin_level_4();
         }
         let Some(news) = chat.poll_erasure() else { return begins };
         group.erase(&news, Arc::new(chat.eraser()), now);

@@ -1,14 +1,13 @@
 // This person's own sign-in: adding a device, saving the link, signing out, and leaving for good.
 
 import { Unanswered, act } from './api.js';
-import { disconnect, isAlive } from './connection.js';
 import { askAndSaveLink, requestPersistence } from './credentials.js';
 import { $, ask, make } from './dom.js';
 import { me, onPeople } from './group.js';
+import { signOutHere } from './leaving.js';
 import { showSignInLink } from './links.js';
 import { attempt } from './log.js';
 import { guest, signOut } from './session.js';
-import { leftovers, signOutEverywhere } from './signout.js';
 
 async function addDevice() {
   const link = await attempt({ do: 'device' });
@@ -18,23 +17,9 @@ async function addDevice() {
 async function saveLink() {
   const why = 'With the link in your password manager, you can sign in again if this browser forgets you. If it does not offer to ' +
     'save the link, copy it from “Add a device”.';
-  const person = guest && { name: me.account || me.name, token: guest.token };
+  const link = await attempt({ do: 'device' });
+  const person = link && { name: me.account || me.name, token: new URL(link.url).hash.slice(1) };
   if (person && (await askAndSaveLink('Save your sign-in link', [make('p', {}, why)], 'Save', person))) requestPersistence();
-}
-
-async function signOutHere() {
-  const agrees = await ask('Sign out here?', [
-    make('p', {}, 'This browser forgets your sign-in, private messages, drafts and unsent messages. Your other devices stay signed in.'),
-    make('p', {}, 'To come back as the same person, you need your sign-in link, which “Add a device” shows.'),
-  ], 'Sign out');
-  if (!agrees || !guest) return;
-  disconnect();
-  const clearing = signOutEverywhere(guest.token, isAlive);
-  signOut();
-  $('main').hidden = true;
-  const missed = await clearing;
-  await ask(missed.length ? 'You are not signed out everywhere' : 'You are signed out', leftovers(missed));
-  location.reload();
 }
 
 /** The member never ends an account for this line, even if the page has not yet learnt that it has one. */

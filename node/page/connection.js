@@ -10,9 +10,10 @@ import { refusalOf } from './refusal.js';
 import { guest, hasLeft, tab } from './session.js';
 
 /**
- * @typedef {'here' | 'gone' | 'blocked' | 'nameless' | 'closed' | 'stranger' | 'lapsed' | 'replaced'} State
+ * @typedef {'here' | 'gone' | 'blocked' | 'nameless' | 'closed' | 'stranger' | 'lapsed' | 'replaced' | 'signed_out'} State
  *   `blocked` is held up by a proxy, `nameless` has to join, `closed` may not, and `stranger` has no valid token.
  *   A member can make a `lapsed` link work again, and has given a new one for a link that is `replaced`.
+ *   A token is `signed_out` after a sign-out at another address, or in another browser.
  */
 /** @typedef {{ id: string, url: string, records?: boolean, isLost?: boolean, query?: string }} Listed */
 /** @typedef {{ event: string } & Record<string, any>} ChatEvent */
@@ -67,8 +68,9 @@ export const hasRecords = url => Boolean(known.get(url)?.records);
 /**
  * Resolves to the JSON of a seal for `moveTo`, or to null without an answer.
  * @param {string} url
+ * @param {string} [person] the only one who may get its key. A member of 0.1.6 cannot be told that.
  */
-export const requestKey = url => probe([{ id: known.get(url)?.id ?? '', url, query: '?key' }]);
+export const requestKey = (url, person) => probe([{ id: known.get(url)?.id ?? '', url, query: person ? `?key=${person}` : '?key' }]);
 
 /**
  * Passes every event and every change of the connection to a listener, from now on.

@@ -1,9 +1,13 @@
-// The guests whose tokens this origin stores, and the other pages to which each token has travelled.
+// The guests whose tokens this origin stores, and the other pages to which each link has travelled.
 
 import { copies, unstash } from './stash.js';
 import { localStorage, parseJson } from './storage.js';
 
-/** @typedef {{ link: string, token: string }} Guest `link` is the token of the guest URL by which they joined. */
+/**
+ * @typedef {{ link: string, token: string, isOwn?: boolean, spare?: string, mark?: string }} Guest
+ *   `link` is the token of the guest URL by which they joined. `token` is that of their own link, unless it `isOwn`: then it
+ *   was issued to this browser alone. `spare` is such a token that is not in use yet. `mark` is that of the first token.
+ */
 
 /** Stands for the `link` of somebody who came by a sign-in link, followed by their person. A sign-out must leave no token. */
 export const PERSONAL = 'person-';
@@ -32,10 +36,10 @@ export function storeGuest(guest) {
 }
 
 /**
- * Returns enough of a token to sign it out, and too little to sign in.
- * @param {string} token
+ * Returns enough of a guest's first token to recognise what is theirs, and too little to sign in. An exchange does not change it.
+ * @param {{ token?: string, mark?: string } | null} [guest]
  */
-export const markOf = token => token.slice(-8);
+export const markOf = guest => guest?.mark ?? guest?.token?.slice(-8) ?? '';
 
 /**
  * @param {unknown} urls what another origin has sent
@@ -47,14 +51,16 @@ export const pagesAmong = urls => (Array.isArray(urls) ? urls : []).filter(url =
 const trailOf = mark => pagesAmong(parseJson(localStorage.getItem(`trail:${mark}`)));
 
 /**
- * Notes pages that store a token, and returns all that are known.
- * @param {string} token
+ * Notes pages that store a guest's link, and returns all that are known. A browser's own token needs no trail, because the
+ * group revokes it.
+ * @param {Guest} guest
  * @param {unknown} urls
  */
-export function extendTrail(token, urls) {
-  const trail = [...new Set([THIS_PAGE, ...trailOf(markOf(token)), ...pagesAmong(urls)])];
+export function extendTrail(guest, urls) {
+  if (guest.isOwn) return [];
+  const trail = [...new Set([THIS_PAGE, ...trailOf(markOf(guest)), ...pagesAmong(urls)])];
   try {
-    localStorage.setItem(`trail:${markOf(token)}`, JSON.stringify(trail));
+    localStorage.setItem(`trail:${markOf(guest)}`, JSON.stringify(trail));
   } catch {
     // A full storage must not stop a move, which takes the trail along.
   }
@@ -68,7 +74,7 @@ export function extendTrail(token, urls) {
 export function forgetGuest(mark) {
   const trail = trailOf(mark);
   for (const key of ['guest', ...Object.keys(localStorage).filter(key => key.startsWith('guest:'))]) {
-    if (markOf(parseJson(localStorage.getItem(key))?.token ?? '') === mark) localStorage.removeItem(key);
+    if (markOf(parseJson(localStorage.getItem(key))) === mark) localStorage.removeItem(key);
   }
   for (const copy of copies()) if (copy.mark === mark) unstash(copy.key);
   localStorage.removeItem(`trail:${mark}`);

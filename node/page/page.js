@@ -4,12 +4,13 @@
 import { warnOfMove } from './alerts.js';
 import { act, isRevoked, reason } from './api.js';
 import { isPrivate } from './compose.js';
-import { claim, follow, hasRecords, requestKey } from './connection.js';
+import { claim, follow, hasRecords, holdsStream, requestKey } from './connection.js';
 import { requestPersistence, signInForm } from './credentials.js';
 import { $, find, make, modal, show, warn } from './dom.js';
 import { showDraft } from './drafts.js';
 import './drawer.js';
 import { handle } from './events.js';
+import { exchange } from './exchange.js';
 import './files.js';
 import { look, me } from './group.js';
 import { PERSONAL, guestOf, storedGuest } from './identity.js';
@@ -25,7 +26,7 @@ import './roommenu.js';
 import './roster.js';
 import { restoreWithheld, withholdPrivate } from './safekeeping.js';
 import './search.js';
-import { distrust, guest, hasArrived, moveTo, save, setGuest, signOut, tab, unsentOf } from './session.js';
+import { distrust, guest, hasArrived, moveTo, replaceToken, save, setGuest, signOut, tab, unsentOf } from './session.js';
 import { addDates } from './text.js';
 import { recount } from './unread.js';
 import { hideUnsent, packUnsent } from './unsent.js';
@@ -33,13 +34,17 @@ import { hideUnsent, packUnsent } from './unsent.js';
 /** The time between looks at the date, in ms. A timer for midnight would be late on a device that has slept. */
 const DATE_CHECK = 2000;
 
+/** The time between attempts to exchange a link, in ms. An answer may have been lost, or the group may have risen to level 4. */
+const EXCHANGE_INTERVAL = 60_000;
+
 /** @type {Partial<Record<State, string>>} What the page says of an account's link that has ended. */
 const ENDINGS = {
   lapsed: 'Your link has ended. Ask a member for a new one. If they confirm the old one instead, this page carries on by itself.',
   replaced: 'Your link has been replaced. Open the new one, or ask a member for it.',
+  signed_out: 'This sign-in has ended with a sign-out. “Add a device” shows a new link where you are still signed in, or a member can give you one.',
 };
 
-let isJoining = false;
+let isJoining = false, isExchanging = false;
 
 /** True if the member has not known this tab's link, which may yet turn out to be a sign-in link. */
 let wasUnknown = false;
@@ -58,8 +63,20 @@ function reportUnsent(lines) {
   save();
 }
 
+/** Replaces the guest's link by a token of this browser. The other tabs find that in the storage. */
+async function exchangeLink() {
+  const former = guest;
+  if (!former || former.isOwn || !holdsStream() || isExchanging) return;
+  isExchanging = true;
+  replaceToken(former, await exchange(former));
+  isExchanging = false;
+}
+
 /** @param {State} state */
 function onState(state) {
+  if (state === 'here' || state === 'signed_out') exchangeLink();
+  // A sign-out on another device has ended the link, and the next stream uses the spare.
+  if (state === 'signed_out' && guest?.spare) return;
   if (state === 'here' && wasUnknown && !guest) return location.reload();
   if (state !== 'gone') $('#signed-out').hidden = !hasEnded(state) && state !== 'closed';
   // A link must not be pasted into the composer by mistake.
@@ -83,7 +100,7 @@ function onState(state) {
 
 /** @param {string} url */
 async function move(url) {
-  const seal = await requestKey(url);
+  const seal = await requestKey(url, guest?.isOwn ? me.person : undefined);
   if (!seal || !guest) return;
   packUnsent();
   moveTo(url, reading, me.hasRecord && hasRecords(url), JSON.parse(seal));
@@ -105,7 +122,7 @@ function turnAway(state) {
   if (!guest) return warn('member', ENDINGS[state] ?? 'This link is not valid any more: open the new one');
   if (isPrivate(tab.draft)) find(HTMLTextAreaElement, '#text').value = '';
   distrust(state === 'lapsed');
-  if (state === 'stranger') withholdPrivate();
+  if (state === 'stranger' || state === 'signed_out') withholdPrivate();
   hideUnsent();
   showDraft();
   clearAnswers();
@@ -150,6 +167,7 @@ for (const button of $('nav').getElementsByTagName('button')) {
 }
 document.addEventListener('visibilitychange', look);
 setInterval(addDates, DATE_CHECK);
+setInterval(exchangeLink, EXCHANGE_INTERVAL);
 
 $('#loading').remove();
 if (hasArrived) requestPersistence();

@@ -7,7 +7,7 @@ const REFUSALS = { no_token: 'stranger', no_name: 'nameless', name_in_use: 'name
  * Returns true if a refusal means that the token is not valid.
  * @param {string | null} [refusal]
  */
-export const hasEnded = refusal => refusal === 'stranger' || refusal === 'lapsed' || refusal === 'replaced';
+export const hasEnded = refusal => ['stranger', 'lapsed', 'replaced', 'signed_out'].includes(refusal ?? '');
 
 /**
  * Returns why the member turns a request away, or null if the answer is anything else. A proxy uses the same statuses, so
@@ -16,7 +16,7 @@ export const hasEnded = refusal => refusal === 'stranger' || refusal === 'lapsed
  */
 export async function refusalOf(response) {
   const code = response.headers.get('Folkmoot-Refusal'), link = response.headers.get('Folkmoot-Link');
-  if (code === 'no_token' && (link === 'lapsed' || link === 'replaced')) return link;
+  if (code === 'no_token' && (link === 'lapsed' || link === 'replaced' || link === 'signed_out')) return link;
   if (code) return REFUSALS[code] ?? null;
   // A proxy may drop the header.
   const text = (await response.text()).trim();

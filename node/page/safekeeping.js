@@ -10,7 +10,7 @@ import { copies, stash, unstash } from './stash.js';
 const withheld = [];
 
 /** Returns this person's copies, including those from before their account was renewed. */
-export const ownCopies = () => copies().filter(({ mark, person }) => guest && (mark === markOf(guest.token) || (person && isMe(person))));
+export const ownCopies = () => copies().filter(({ mark, person }) => guest && (mark === markOf(guest) || (person && isMe(person))));
 
 /**
  * Stores a copy of a message, and returns true if that worked.
@@ -19,8 +19,8 @@ export const ownCopies = () => copies().filter(({ mark, person }) => guest && (m
  */
 export function keep(key, content, at = content.outgoing?.writtenAt ?? Date.now()) {
   // This tab may have slept through a sign-out.
-  if (!guest || hasLeft || guestOf(guest.link)?.token !== guest.token) return false;
-  if (!stash({ ...content, key, at, mark: markOf(guest.token), person: me.person })) return false;
+  if (!guest || hasLeft || markOf(guestOf(guest.link)) !== markOf(guest)) return false;
+  if (!stash({ ...content, key, at, mark: markOf(guest), person: me.person })) return false;
   const inHand = keysInHand();
   tab.stashed = [...(tab.stashed ?? []).filter(other => other !== key && inHand.includes(other)), key];
   return true;

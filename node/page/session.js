@@ -6,6 +6,7 @@
 /** @import { Guest } from './identity.js' */
 /** @import { Reading } from './reading.js' */
 import { PERSONAL, extendTrail, forgetGuest, guestOf, markOf, storeGuest, storedGuest } from './identity.js';
+import { refusalOf } from './refusal.js';
 import { onSignOut } from './signout.js';
 import { localStorage, parseJson, sessionStorage } from './storage.js';
 
@@ -31,7 +32,7 @@ import { localStorage, parseJson, sessionStorage } from './storage.js';
  *   reading?: Reading, notifying?: string[], skew?: number, unsent?: string[], unanswered?: string[], unverified?: string,
  *   drafts: Draft[], namesakes: string[], stashed?: string[] }} Tab
  *   `drafts` belong to the conversations that are not open. `namesakes` are people who took a name that was another's.
- *   `unverified` is the token with which this state has moved here, or which was refused, until the member accepts it.
+ *   `unverified` is the mark of the guest with whom this state has moved here, or who was refused, until the member accepts them.
  *   `unsent` has the public messages that waited under a former link or token. They are shown once, and never sent.
  *   `unanswered` has the commands and private lines on their way. Unlike `unsent`, they never pass to the next guest.
  *   `stashed` has the keys of the messages that have had a copy in this origin's storage.
@@ -47,6 +48,9 @@ const MAX_MOVED_WHISPERS = 300_000;
 
 /** The most characters of a draft that outlive a reload or a move. No message is that long. */
 const MAX_KEPT_DRAFT = 100_000;
+
+/** How often a page that has moved asks for its key with an unknown token. A member that has just started may not know it yet. */
+const MAX_KEY_REFUSALS = 5;
 
 /** The time in ms for which a failure to send is remembered. The page may be about to move, and must report it there. */
 export const MOVING_TIME = 15_000;
@@ -99,12 +103,31 @@ function chacha20(bytes, key) {
 }
 
 const given = location.hash.slice(1), moved = parseJson(new URLSearchParams(given).get('moved'));
-let key;
-// The member answers null if it has no such key.
-while (moved?.ticket && key === undefined) {
-  key = await fetch(`key?${moved.ticket}`).then(response => (response.ok ? response.json() : Promise.reject()))
-    .catch(() => new Promise(resolve => setTimeout(resolve, 1000)));
+
+/** @param {string} method */
+const askForKey = method => fetch(`key?${moved.ticket}`, { method, headers: { Authorization: `Bearer ${moved.guest?.spare ?? moved.guest?.token}` } });
+
+/**
+ * Resolves to the key of the move, or to null if the member has none for this token.
+ * @returns {Promise<number[] | null>}
+ */
+async function fetchKey() {
+  for (let refusals = 0; refusals < MAX_KEY_REFUSALS;) {
+    try {
+      const response = await askForKey('GET');
+      if (response.ok) return await response.json();
+      const refusal = await refusalOf(response);
+      if (refusal === 'stranger') refusals++;
+      else if (refusal) break;
+    } catch {
+      // The banner says that the page is still loading.
+    }
+    await new Promise(resolve => setTimeout(resolve, 1000));
+  }
+  return null;
 }
+
+const key = moved?.ticket && (await fetchKey());
 if (key) {
   const bytes = Uint8Array.from(atob(moved.sealed), byte => byte.charCodeAt(0));
   moved.tab = { ...moved.tab, ...parseJson(new TextDecoder().decode(chacha20(bytes, key))) };
@@ -122,18 +145,19 @@ function restore() {
       if (moved[setting] || (isSame && setting in moved)) localStorage.setItem(setting, moved[setting] ? 'on' : '');
     }
     const { carried, ...rest } = moved.tab;
-    const { drafts = [], trail = [], inHand } = carried?.mark === markOf(moved.guest.token) ? carried : {};
-    extendTrail(moved.guest.token, trail);
+    const { drafts = [], trail = [], inHand } = carried?.mark === markOf(moved.guest) ? carried : {};
+    extendTrail(moved.guest, trail);
     // A page of 0.1.6 hands over the open draft here if it is a room's or a correction.
     if (inHand) rest.draft = inHand;
-    return { ...blank(''), ...rest, drafts, unverified: moved.guest.token, guest: isSame ? undefined : moved.guest };
+    return { ...blank(''), ...rest, drafts, unverified: markOf(moved.guest), guest: isSame ? undefined : moved.guest };
   }
   const { savedBy, ...kept } = parseJson(sessionStorage.getItem('tab')) ?? {};
   if (kept.link?.startsWith(PERSONAL) && !kept.guest && !guestOf(kept.link)) delete kept.link;
   const link = given || kept.link || storedGuest()?.link || '';
   if (kept.link !== link) return { ...blank(link), unsent: unsentOf(kept) };
   // The guest may have left in another tab while this one was asleep or closed.
-  return savedBy && savedBy !== (kept.guest ?? guestOf(link))?.token ? blank(link) : { ...blank(link), ...kept };
+  if (savedBy && markOf({ token: savedBy }) !== markOf(kept.guest ?? guestOf(link))) return blank(link);
+  return { ...blank(link), ...kept };
 }
 
 /** The state of this tab. Call `save` after changing it. */
@@ -159,7 +183,7 @@ export function save() {
   // A tab has a few megabytes, and private lines give way first.
   for (const whispers of [tab.whispers, []]) {
     try {
-      sessionStorage.setItem('tab', JSON.stringify({ ...keptState(), whispers, ...withheld, savedBy: guest?.token }));
+      sessionStorage.setItem('tab', JSON.stringify({ ...keptState(), whispers, ...withheld, savedBy: markOf(guest) }));
       return;
     } catch {
       // With a full storage, the state lasts as long as the page.
@@ -174,16 +198,29 @@ export function save() {
  */
 export function distrust(keepsDrafts) {
   blanks = keepsDrafts ? { whispers: [] } : nothingPrivate();
-  tab.unverified = guest?.token;
+  tab.unverified = markOf(guest);
   save();
 }
 
 /** @param {Guest | null} next */
 export function setGuest(next) {
   if (next) storeGuest(next);
-  else if (guest) forgetGuest(markOf(guest.token));
+  else if (guest) forgetGuest(markOf(guest));
   guest = next;
   delete tab.guest;
+  save();
+}
+
+/**
+ * Takes the outcome of an exchange, unless the guest has changed or left meanwhile.
+ * @param {Guest} former
+ * @param {Guest} next
+ */
+export function replaceToken(former, next) {
+  if (hasLeft || guest !== former || next === former) return;
+  guest = next;
+  if (tab.guest) tab.guest = next;
+  else storeGuest(next);
   save();
 }
 
@@ -211,7 +248,7 @@ export function moveTo(url, reading, isRecorded, { ticket, key }) {
   const settings = Object.fromEntries(SETTINGS.map(setting => [setting, localStorage.getItem(setting)]));
   while (JSON.stringify(whispers).length > MAX_MOVED_WHISPERS) whispers.shift();
   const { drafts, link, outbox, ...state } = keptState();
-  const carried = guest && { mark: markOf(guest.token), drafts, trail: extendTrail(guest.token, [url]) };
+  const carried = guest && { mark: markOf(guest), drafts, trail: extendTrail(guest, [url]) };
   const rest = { reading, ...state, whispers, carried };
   const bytes = chacha20(new TextEncoder().encode(JSON.stringify(rest)), key);
   const sealed = btoa(Array.from(bytes, byte => String.fromCharCode(byte)).join(''));
@@ -224,18 +261,19 @@ export function moveTo(url, reading, isRecorded, { ticket, key }) {
 }
 
 // Somebody else has joined in another tab.
-if (tab.unverified && tab.unverified !== guest?.token) Object.assign(tab, blank(tab.link), { unverified: undefined });
+if (tab.unverified && markOf({ token: tab.unverified }) !== markOf(guest)) Object.assign(tab, blank(tab.link), { unverified: undefined });
 save();
-if (key) fetch(`key?${moved.ticket}`, { method: 'DELETE' }).catch(() => {});
+if (key) askForKey('DELETE').catch(() => {});
 onSignOut(mark => {
-  if (!guest || markOf(guest.token) !== mark) return;
+  if (!guest || markOf(guest) !== mark) return;
   signOut();
   location.reload();
 });
-// Another tab has joined or left with this link.
+// Another tab has joined or left with this link, or has exchanged its token.
 addEventListener('storage', ({ key }) => {
   const stored = guestOf(tab.link);
-  if (!key?.startsWith('guest') || tab.guest || stored?.token === guest?.token) return;
+  if (!key?.startsWith('guest') || tab.guest || hasLeft) return;
+  if (markOf(stored) === markOf(guest)) return void (guest = stored);
   if (!stored) signOut();
   location.reload();
 });

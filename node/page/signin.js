@@ -2,9 +2,10 @@
 
 import { askAndSaveLink, requestPersistence } from './credentials.js';
 import { $, ask, make } from './dom.js';
-import { PERSONAL, guestOf, storeGuest, storedGuest } from './identity.js';
-import { hasEnded, refusalOf } from './refusal.js';
-import { leftovers, signOutEverywhere } from './signout.js';
+import { actAs, revoke } from './exchange.js';
+import { PERSONAL, guestOf, markOf, storeGuest, storedGuest } from './identity.js';
+import { hasEnded } from './refusal.js';
+import { forgetEverywhere, notCleared } from './signout.js';
 import { parseJson, sessionStorage } from './storage.js';
 
 /**
@@ -12,8 +13,8 @@ import { parseJson, sessionStorage } from './storage.js';
  *   `kind` is that of the reply, or the refusal. A proxy's answer leaves it open.
  */
 
-/** The longest wait for an answer, and the pause before another try, in ms. */
-const PATIENCE = 10_000, RETRY = 1000;
+/** The pause before another try, in ms. */
+const RETRY = 1000;
 
 const clearAddress = () => history.replaceState(null, '', location.pathname + location.search);
 
@@ -27,17 +28,10 @@ const nameOf = ({ name, account }) => (account && account !== name ? `${account}
  */
 async function identify(token) {
   if (!token) return {};
-  const headers = { Authorization: `Bearer ${token}`, 'Content-Type': 'application/json' };
   for (;;) {
-    const request = new AbortController();
-    setTimeout(() => request.abort(), PATIENCE);
-    try {
-      const response = await fetch('do', { method: 'POST', headers, body: '{"do":"whoami"}', signal: request.signal });
-      if (response.ok) return parseJson(await response.text()) ?? {};
-      if (response.status < 500) return { kind: (await refusalOf(response)) ?? undefined };
-    } catch {
-      // The banner says that the page is still loading.
-    }
+    const reply = await actAs(token, { do: 'whoami' });
+    if (reply) return reply.refusal ? { kind: reply.refusal } : reply;
+    // The banner says that the page is still loading.
     await new Promise(resolve => setTimeout(resolve, RETRY));
   }
 }
@@ -54,7 +48,9 @@ export async function examineLink() {
   const isInvalid = Boolean(given) && hasEnded(bearer.kind);
   // Somebody who is signed in stays so, whichever bookmark they open.
   const staysSignedIn = current.kind === 'guest' && former.kind !== 'guest' && (isShared || isInvalid);
-  const isForStored = staysSignedIn || link === stored?.token;
+  // The browser has exchanged its link for a token. If that token has ended, a valid link signs the person in again.
+  const isOwnLink = bearer.kind === 'guest' ? bearer.person === current.person : markOf({ token: link }) === markOf(stored);
+  const isForStored = staysSignedIn || isOwnLink;
   if (bearer.kind !== 'guest' && !isForStored) return;
   clearAddress();
   if (kept.link === link || (isForStored && kept.link !== stored?.link)) sessionStorage.removeItem('tab');
@@ -77,9 +73,10 @@ async function offer(token, bearer, current) {
     replaced ? make('p', { className: 'wrong' }, loss) : '',
   ], 'Sign in', { name: bearer.account ?? bearer.name ?? '', token });
   if (!agrees) return;
-  const missed = replaced ? await signOutEverywhere(replaced.token) : [];
+  // Nobody has asked the replaced person, so their link stays valid.
+  const [missed] = replaced ? await Promise.all([forgetEverywhere(replaced), revoke(replaced, true)]) : [[]];
   sessionStorage.removeItem('tab');
   storeGuest({ link: PERSONAL + bearer.person, token });
   requestPersistence();
-  if (missed.length) await ask(`${nameOf(current)} is not signed out everywhere`, leftovers(missed));
+  if (missed.length) await ask(`${nameOf(current)} is not signed out everywhere`, [notCleared(missed)]);
 }

@@ -1,8 +1,10 @@
-// Signing out at every origin that the page has visited.
+// Removes a guest from this browser's storage.
 //
-// Only a page of an origin can clear its storage, and no page may be framed. So a second window visits each in turn. If this
-// window went itself, a member that hangs would never send it back.
+// Below level 4, every origin that the page has visited has the guest's link, which the group cannot end yet. Only a page of
+// an origin can clear its storage, and no page may be framed. So a second window visits each in turn. If this window went
+// itself, a member that hangs would never send it back.
 
+/** @import { Guest } from './identity.js' */
 import { $, make } from './dom.js';
 import { THIS_PAGE, forgetGuest, markOf, pagesAmong } from './identity.js';
 import { sessionStorage } from './storage.js';
@@ -37,14 +39,14 @@ export function obeySignOut() {
 }
 
 /**
- * Removes a token from this browser, and resolves to the pages that could not be cleared. It must follow a click or a key,
+ * Removes a guest from this browser, and resolves to the pages that could not be cleared. It must follow a click or a key,
  * or the browser opens no window.
- * @param {string} token
+ * @param {Guest} guest
  * @param {(url: string) => Promise<boolean>} [isAlive] saves the wait for a dead page
  */
-export async function signOutEverywhere(token, isAlive = async () => true) {
-  const mark = markOf(token);
-  const pages = new Set(clear(mark));
+export async function forgetEverywhere(guest, isAlive = async () => true) {
+  const mark = markOf(guest), trail = clear(mark);
+  const pages = new Set(guest.isOwn ? [] : trail);
   // A new window gets a copy of this storage.
   sessionStorage.removeItem('tab');
   const visitor = pages.size ? window.open('', '_blank', 'width=420,height=240') : null;
@@ -77,11 +79,8 @@ function visit(visitor, url, mark) {
 }
 
 /**
- * Says what a sign-out has left behind.
+ * Names the pages that could not be cleared, if there are any.
  * @param {string[]} missed
  */
-export const leftovers = missed => [
-  missed.length ? make('p', { className: 'wrong' }, `Could not sign out at ${list(missed)}. Clear the browser's site data for each address.`) : '',
-  make('p', {}, "A link in the browser's history still signs in, and may hold private messages. On a shared device, clear the history too."),
-  make('p', {}, 'A link that you saved in a password manager stays there.'),
-];
+export const notCleared = missed =>
+  (missed.length ? make('p', { className: 'wrong' }, `Could not sign out at ${list(missed)}. Clear the browser's site data for each address.`) : '');

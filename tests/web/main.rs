@@ -46,6 +46,7 @@ mod roles;
 mod rooms;
 mod rotation;
 mod signing_in;
+mod signing_out;
 mod stalling;
 mod statuses;
 mod staying_signed_in;

@@ -59,7 +59,7 @@ fn exit_only_signs_an_account_out() {
     let Some(browser) = sign_in(&page_of(alice), &token, DESK) else { return };
     browser.shows("You are ana");
     browser.types("#text", "/exit\n");
-    browser.shows("Your other devices stay signed in");
+    browser.shows("This is my own computer");
     click(&browser, AGREE);
     until_text(&browser, "You are signed out");
     assert!(!stores(&browser, &token));

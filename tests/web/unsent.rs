@@ -109,7 +109,8 @@ fn a_move_brings_what_is_unsent_and_leaves_no_private_text_in_its_address() {
     browser.run(
         "const { hash } = new URL(performance.getEntriesByType('navigation')[0].name);
          const { ticket } = JSON.parse(new URLSearchParams(hash.slice(1)).get('moved'));
-         if (ticket) setInterval(async () => (window.keyOfMove = await (await fetch(`key?${ticket}`)).json()), 100)",
+         const headers = { Authorization: `Bearer ${JSON.parse(localStorage.guest).token}` };
+         if (ticket) setInterval(async () => (window.keyOfMove = await (await fetch(`key?${ticket}`, { headers })).json()), 100)",
     );
     browser.until("window.keyOfMove === null");
     browser.shows("psst");

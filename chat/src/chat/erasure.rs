@@ -30,12 +30,11 @@ impl Erasing {
 }
 
 impl Chat {
-    /// Begins what waits for level 4: to erase what is retracted, to drop the earlier topics of rooms, and to retire the
-    /// guest URLs that removed people know.
-    pub fn begin_erasing(&mut self) {
-        self.facts.begin_retiring_links();
+    /// Begins what waits for level 4: to erase what is retracted, to drop the facts that others have replaced, and to
+    /// refuse the guest URLs and links that removals and sign-outs have ended.
+    pub fn begin_level_4(&mut self) {
+        self.facts.begin_level_4(&mut self.actions);
         self.actions.notify(Notice::Guests);
-        self.facts.drop_superseded_rooms(&mut self.actions);
         let retractions = self.facts.hidden().retractions().clone();
         // Even without a retraction, the last run may have ended while a replaced topic was still in its files.
         let may_have_text =
@@ -44,7 +43,7 @@ impl Chat {
         self.erasing = Some(Erasing { repeats: Messages::default(), news });
     }
 
-    /// Returns true once the chat has [begun](Self::begin_erasing) to erase.
+    /// Returns true once the chat has [begun](Self::begin_level_4) to erase.
     pub fn is_erasing(&self) -> bool {
         self.erasing.is_some()
     }

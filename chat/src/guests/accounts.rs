@@ -22,9 +22,9 @@
 use group::Name;
 use overlay::PeerId;
 
-use super::{EndedLink, Guest, Guests, nowhere};
+use super::{Guest, Guests, nowhere};
 use crate::accounts::Account;
-use crate::id::{Person, Token};
+use crate::id::Person;
 
 /// How good an account's claim to its name is, from the best to the worst. A restored account comes last, because its
 /// link may have been replaced since the backup.
@@ -69,18 +69,6 @@ impl Guests {
         // Only an account that can sign in is exempt. A registration alone proves nothing, because a member that had
         // missed the account's removal may have brought it back.
         self.accounts.predates_restore(person) && self.account(person).is_none()
-    }
-
-    /// Explains a token that is refused, if its account lives on.
-    #[doc(hidden)]
-    pub fn ended_link(&self, token: Token) -> Option<EndedLink> {
-        let person = token.person();
-        if self.accounts.successor(person).is_some() {
-            return if self.is_removed(person) { None } else { Some(EndedLink::Replaced) };
-        }
-        // A person is only the first bytes of a token's hash, so the whole hash must match too.
-        let is_own_token = self.accounts.get(person)?.digest == token.digest();
-        if is_own_token && self.lapsed(person).is_some() { Some(EndedLink::Lapsed) } else { None }
     }
 
     // Lists of accounts.

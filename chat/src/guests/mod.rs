@@ -15,10 +15,11 @@
 //! members pass to each other in any order. Each fact about links and registrations belongs to a *generation*. The
 //! command `web new` begins a higher one, which voids all of them at once.
 //!
-//! This file has the registrations and takes the facts. `urls` has the questions about links, and `accounts` those
-//! about accounts.
+//! This file has the registrations and takes the facts. `urls` has the questions about links, `accounts` those
+//! about accounts, and `tokens` those about the further tokens that a person's browsers have.
 
 mod accounts;
+mod tokens;
 mod urls;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -30,6 +31,7 @@ use overlay::PeerId;
 use crate::accounts::Accounts;
 use crate::fact::{Access, Fact, Registration};
 use crate::id::{Person, Token};
+use crate::sign_ins::SignIns;
 
 /// The id of one of the group's *secrets*, the keys that members share. A member accepts several while the group
 /// changes from one to the next.
@@ -40,13 +42,15 @@ pub(crate) fn nowhere() -> PeerId {
     PeerId::new(Default::default())
 }
 
-/// Why an account's link is refused, although the person was not removed.
+/// Why a token is refused, although the person was not removed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum EndedLink {
     /// It has ended with its guest URL, and a member can confirm it.
     Lapsed,
     /// The account has a newer one.
     Replaced,
+    /// Its person has signed out, here or in another browser.
+    SignedOut,
 }
 
 /// The guests of a group, as far as one member knows.
@@ -65,6 +69,10 @@ pub struct Guests {
     secrets: Vec<SecretTag>,
     /// The facts about accounts, which belong to no generation.
     pub(crate) accounts: Arc<Accounts>,
+    /// The tokens of browsers. Those of accounts outlast a generation too.
+    pub(crate) sign_ins: Arc<SignIns>,
+    /// Retiring a guest URL and ending a first link wait for this, because members of 0.1.6 would do neither.
+    pub(crate) is_at_level_4: bool,
 }
 
 /// The guests whose `Person` begins with one byte.
@@ -104,13 +112,10 @@ impl Guests {
     /// newcomers out, but not those who are guests already.
     pub fn admit(&self, token: Token) -> Option<Bearer> {
         if self.is_link(token) {
-            let is_shut = self.is_closed() || self.accounts.retirements.is_retired(token);
+            let is_shut = self.is_closed() || self.is_retired(token);
             return if is_shut { None } else { Some(Bearer::Newcomer) };
         }
-        // A `Person` is public and has only six bytes, so it takes the whole hash to prove that the token is theirs.
-        let registration =
-            self.registration(token.person()).filter(|registration| registration.digest == token.digest())?;
-        self.get(registration.person()).map(Bearer::Guest)
+        self.get(self.holder(token)?).map(Bearer::Guest)
     }
 
     /// Returns a guest, unless they are revoked or their guest URL has ended.
@@ -182,8 +187,14 @@ impl Guests {
 
     /// Forgets all links, registrations and revocations, and returns their facts. Accounts and secrets stay.
     fn begin_generation(&mut self, generation: u64) -> Vec<Fact> {
-        let next =
-            Self { generation, secrets: self.secrets.clone(), accounts: self.accounts.clone(), ..Self::default() };
+        let next = Self {
+            generation,
+            secrets: self.secrets.clone(),
+            accounts: self.accounts.clone(),
+            sign_ins: self.sign_ins.clone(),
+            is_at_level_4: self.is_at_level_4,
+            ..Self::default()
+        };
         let former = std::mem::replace(self, next);
         let mut obsolete: Vec<Fact> = former.link_facts().collect();
         for Part { registrations, revoked } in former.parts.into_values().map(Arc::unwrap_or_clone) {

@@ -31,7 +31,7 @@ impl Guests {
 
     /// Returns the token of the guest URL. If several are valid and not retired, all members name the least.
     pub fn link(&self) -> Option<Token> {
-        self.valid_links().find(|link| !self.accounts.retirements.is_retired(*link))
+        self.valid_links().find(|link| !self.is_retired(*link))
     }
 
     /// Returns true for the token of a valid guest URL, even a closed or retired one.
@@ -105,6 +105,11 @@ impl Guests {
     /// Returns true for one of the `valid_links`, without a search. Each removal adds one, and each guest needs this answer.
     pub(super) fn is_valid_link(&self, link: Token) -> bool {
         !self.revoked_links.contains(&link) && self.secrets.iter().any(|secret| self.links.contains(&(link, *secret)))
+    }
+
+    /// Returns true if a guest URL admits nobody new, because a removed person may know it.
+    pub(super) fn is_retired(&self, link: Token) -> bool {
+        self.is_at_level_4 && self.accounts.retirements.is_retired(link)
     }
 
     fn is_lasting(&self, link: Token) -> bool {

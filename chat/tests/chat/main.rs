@@ -1,5 +1,6 @@
 //! Several chats on a simulated network, and single ones with their people and limits.
 
+mod ending_access;
 mod hooks;
 mod limits;
 mod memory;
@@ -8,6 +9,7 @@ mod returning;
 mod roles;
 mod rooms;
 mod secrets;
+mod signing_in;
 mod spreading;
 mod waiting;
 

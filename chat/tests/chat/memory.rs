@@ -5,7 +5,7 @@ use std::time::Duration;
 use chat::{Annotation, Chat, MessageKey, Person};
 use group::{Event, Message};
 
-use crate::{after, message, peer};
+use crate::{after, message, peer, signing_in};
 
 /// Enough edits that the size of a page of memory does not matter.
 const EDITS: u64 = 5000;
@@ -36,6 +36,25 @@ fn an_edit_keeps_under_a_kilobyte_of_memory() {
         // A member that fills a hole in its history needs even the oldest retraction.
         assert!(chat.is_retracted(message(0), &Annotation::default()));
         assert_eq!(chat.versions(message(0)), [message(0), message(1)]);
+    });
+}
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
+fn ten_thousand_sign_ins_and_sign_outs_keep_under_100_kilobytes() {
+    testkit::isolated(|| {
+        let (mut member, phone) = signing_in::with_phone();
+        let mut churn = |numbers: std::ops::Range<u128>| {
+            for number in numbers {
+                signing_in::churn(&mut member, phone, number..number + 1);
+                while member.chat.poll_action().is_some() {}
+            }
+        };
+        churn(100..200);
+        let before = private_bytes();
+        churn(200..10_200);
+        let kept = private_bytes().saturating_sub(before);
+        assert!(kept < 100_000, "they have kept {kept} bytes");
     });
 }
 

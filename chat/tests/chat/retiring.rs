@@ -23,7 +23,7 @@ fn a_removal_keeps_newcomers_out_of_the_old_url_and_nobody_else() {
         member.chat.open_links(testkit::start());
 
         let mut restarted = member.restart();
-        restarted.chat.begin_erasing();
+        restarted.chat.begin_level_4();
         assert_eq!(restarted.chat.guests().link(), Some(fresh));
         assert_eq!([FIRST, fresh].map(|link| admits_newcomers(&restarted, link)), [false, true]);
         for person in [ANA, BEN, DORA] {
@@ -36,7 +36,7 @@ fn a_removal_keeps_newcomers_out_of_the_old_url_and_nobody_else() {
 fn two_removals_that_race_retire_both_fresh_urls() {
     let mut one = office();
     let mut other = Stored::start(1, Vec::new());
-    other.chat.begin_erasing();
+    other.chat.begin_level_4();
     other.meet(&mut one);
     remove(&mut one, ANA);
     remove(&mut other, DORA);
@@ -84,7 +84,7 @@ fn a_removal_below_level_4_retires_the_url_once_the_group_rises() {
     remove(&mut member, ANA);
     assert_eq!(member.chat.guests().link(), Some(FIRST), "members of 0.1.6 still hand it out");
     assert!(admits_newcomers(&member, FIRST));
-    member.chat.begin_erasing();
+    member.chat.begin_level_4();
     assert!(!admits_newcomers(&member, FIRST));
 }
 
@@ -92,7 +92,7 @@ fn a_removal_below_level_4_retires_the_url_once_the_group_rises() {
 fn office() -> Stored {
     let now = after(Duration::ZERO);
     let mut member = Stored::start(0, Vec::new());
-    member.chat.begin_erasing();
+    member.chat.begin_level_4();
     member.chat.issue_link(FIRST, false, now.instant);
     for (token, name) in [(ANA, "ana"), (BEN, "ben")] {
         member.chat.add_account(token, FIRST, name.parse().expect("it is a name"), false, now).expect("it is free");

@@ -31,7 +31,7 @@ fn a_replaced_topic_is_dropped_once_the_chat_erases_and_is_never_taken_back() {
     let mut ana = ana.restart();
     assert!(has_secret(&ana), "version 0.1.6 needs every change");
 
-    ana.chat.begin_erasing();
+    ana.chat.begin_level_4();
     ana.meet(&mut ben);
     let mut newcomer = Stored::start(2, Vec::new());
     ana.meet(&mut newcomer);

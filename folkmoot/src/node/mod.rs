@@ -18,6 +18,7 @@ pub(crate) mod people;
 mod progress;
 mod removal;
 mod rooms;
+mod sign_ins;
 mod speaker;
 mod start;
 pub(crate) mod unnumbered;

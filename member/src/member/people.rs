@@ -1,6 +1,6 @@
 //! The commands and questions about people: accounts, moderators, devices and pages.
 
-use chat::{Account, AccountError, Confirmation, Person, Receipt, Token};
+use chat::{Account, AccountError, BrowserKind, Confirmation, Person, Receipt, Token};
 use group::{Name, Now};
 use overlay::PeerId;
 
@@ -59,6 +59,21 @@ impl Member {
     /// There is no such person, or the name is that of several guests.
     pub fn remove_person(&mut self, given: &str, now: Now) -> Result<Vec<Receipt>, AccountError> {
         self.chat_mut().remove_person(given, now.instant)
+    }
+
+    /// See [`chat::Chat::sign_in`].
+    pub fn sign_in(&mut self, link: Token, fresh: Token, browser: BrowserKind, now: Now) -> Option<Receipt> {
+        self.chat_mut().sign_in(link, fresh, browser, now)
+    }
+
+    /// See [`chat::Chat::device_link`].
+    pub fn device_link(&mut self, token: Token, now: Now) -> Option<(Token, Vec<Receipt>)> {
+        self.chat_mut().device_link(token, now)
+    }
+
+    /// See [`chat::Chat::sign_out`].
+    pub fn sign_out(&mut self, token: Token, borrowed: Option<BrowserKind>, now: Now) -> Option<Vec<Receipt>> {
+        self.chat_mut().sign_out(token, borrowed, now)
     }
 
     /// Keeps newcomers out of the guest URLs that a removed member knows.

@@ -6,6 +6,7 @@ use std::pin::pin;
 use std::sync::{Arc, Weak};
 use std::task::Poll;
 
+use chat::BrowserKind;
 use folkmoot::{Bearer, Guest, Guests, Node, Token};
 use futures::future::{Either, LocalBoxFuture, select};
 
@@ -60,19 +61,22 @@ pub(super) struct Pass {
     pub(super) caller: Caller,
     /// What the caller has shown, unless another member has forwarded the request.
     pub(super) token: Option<Token>,
+    /// What the request says about its browser.
+    pub(super) browser: BrowserKind,
     node: Node,
     approval: Approval,
-    /// True if the request is `leave`, whose reply follows the revocation that it asks for.
+    /// True if the request is `leave` or `sign_out`, whose reply follows the revocation that it asks for.
     pub(super) is_leaving: Cell<bool>,
 }
 
 impl Pass {
     pub(super) fn new(caller: Caller, token: Option<Token>, node: &Node) -> Self {
-        Self { caller, token, node: node.clone(), approval: Approval::default(), is_leaving: Cell::new(false) }
+        let browser = BrowserKind::default();
+        Self { caller, token, browser, node: node.clone(), approval: Approval::default(), is_leaving: Cell::new(false) }
     }
 
     pub(super) fn is_valid(&self) -> bool {
-        self.is_leaving.get() || self.approval.check(&self.caller, &self.node.lobby().guests())
+        self.is_leaving.get() || self.approval.check(&self.caller, self.token, &self.node.lobby().guests())
     }
 
     /// Does the work of a request, and checks the pass before each step and after the last. A revocation drops the work
@@ -96,13 +100,15 @@ impl Pass {
 struct Approval(RefCell<Weak<Guests>>);
 
 impl Approval {
-    /// Returns true unless the caller is revoked.
-    fn check(&self, caller: &Caller, guests: &Arc<Guests>) -> bool {
+    /// Returns true unless the caller is revoked, or has signed out the token that they have shown.
+    fn check(&self, caller: &Caller, token: Option<Token>, guests: &Arc<Guests>) -> bool {
         let mut approved = self.0.borrow_mut();
         if std::ptr::eq(Weak::as_ptr(&approved), Arc::as_ptr(guests)) {
             return true;
         }
-        if caller.is_revoked(guests) {
+        let is_signed_out =
+            matches!(caller, Caller::Guest(_)) && token.is_some_and(|token| guests.admit(token).is_none());
+        if is_signed_out || caller.is_revoked(guests) {
             return false;
         }
         *approved = Arc::downgrade(guests);
@@ -125,7 +131,8 @@ mod tests {
         chat.issue_link(link, false, now);
         let mut guests = Arc::new(Guests::clone(chat.guests()));
         let approval = Approval::default();
-        let check_twice = |guests: &Arc<Guests>| [(); 2].map(|()| approval.check(&Caller::Newcomer(link), guests));
+        let check_twice =
+            |guests: &Arc<Guests>| [(); 2].map(|()| approval.check(&Caller::Newcomer(link), None, guests));
         assert_eq!(check_twice(&guests), [true; 2]);
         *Arc::make_mut(&mut guests) = Guests::default();
         assert_eq!(check_twice(&guests), [false; 2]);

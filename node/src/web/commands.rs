@@ -27,6 +27,7 @@ use super::journal::{Journal, Reader};
 use super::latest::Latest;
 use super::local_guests::{LocalGuest, LocalGuests};
 use super::own::{Own, Personal};
+use super::signing_in::Signing;
 use super::tally::Tally;
 use crate::command::json::{Object, Request, Wishes, answer, error, failure, outcome, outcome_with_mentions};
 use crate::command::level_watch::LevelWatch;
@@ -85,7 +86,11 @@ impl Commands {
     pub(super) async fn act(&self, pass: &Pass, from: Option<SocketAddr>, line: &str) -> String {
         let caller = &pass.caller;
         let Request { mut wishes, command: mut parsed } = Request::parse(line);
-        if let Some(done) = Personal::answer(line, pass, &self.node) {
+        let personal = match Personal::answer(line, pass, &self.node) {
+            None => Signing::answer(line, pass, &self.node).await,
+            done => done,
+        };
+        if let Some(done) = personal {
             return done
                 .map_or_else(|refused| failure(&wishes, &refused), |fields| answer(Kind::Reply, &wishes, fields));
         }

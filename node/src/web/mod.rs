@@ -34,6 +34,7 @@ mod records;
 mod refusals;
 mod server;
 mod serving;
+mod signing_in;
 mod stream;
 mod tally;
 mod tls;

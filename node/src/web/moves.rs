@@ -7,7 +7,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use folkmoot::Timestamp;
+use folkmoot::{Person, Timestamp};
 use secure::Secrets;
 
 /// The most used tickets that are remembered. The oldest is forgotten.
@@ -19,9 +19,15 @@ const TICKET_LIFETIME: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 /// The words of a `ChaCha20` key.
 type Key = [u32; 8];
 
-/// Returns a new ticket, which names its secret and its time.
-pub(super) fn ticket(secrets: &Secrets, nonce: u128, now: Timestamp) -> String {
-    format!("{}.{}.{nonce:x}", secrets.first().id(), now.as_millis())
+/// Returns a new ticket, which names its secret, its time and its person. A page of 0.1.6 does not say who that is.
+pub(super) fn ticket(secrets: &Secrets, nonce: u128, person: Option<Person>, now: Timestamp) -> String {
+    let person = person.map(|person| format!(".{person}")).unwrap_or_default();
+    format!("{}.{}.{nonce:x}{person}", secrets.first().id(), now.as_millis())
+}
+
+/// Returns false if a ticket names somebody else. Changing that name would change the key too.
+pub(super) fn is_for(ticket: &str, person: Person) -> bool {
+    ticket.split('.').nth(3).is_none_or(|named| named == person.to_string())
 }
 
 /// Hands out keys, except those of the pages that have already arrived here.
@@ -59,7 +65,7 @@ mod tests {
     fn any_member_has_the_key_also_during_a_rotation() {
         let now = Timestamp::from_millis(1);
         let mut secrets = Secrets::new(Secret::random());
-        let ticket = ticket(&secrets, 7, now);
+        let ticket = ticket(&secrets, 7, None, now);
         let key = MoveKeys::default().get(&ticket, &secrets, now).unwrap();
         secrets.add(Secret::random()).unwrap();
         secrets.promote();
@@ -73,10 +79,10 @@ mod tests {
         let later = Timestamp::from_millis(TICKET_LIFETIME.as_secs() * 1000);
         let secrets = Secrets::new(Secret::random());
         let mut keys = MoveKeys::default();
-        let issued = ticket(&secrets, 7, now);
+        let issued = ticket(&secrets, 7, None, now);
         let key = keys.get(&issued, &secrets, now).unwrap();
         assert_eq!(keys.get(&issued, &secrets, later), None);
-        assert_ne!(keys.get(&ticket(&secrets, 7, later), &secrets, later), Some(key));
+        assert_ne!(keys.get(&ticket(&secrets, 7, None, later), &secrets, later), Some(key));
         keys.retire(key);
         assert_eq!(keys.get(&issued, &secrets, now), None);
     }

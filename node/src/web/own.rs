@@ -9,8 +9,9 @@ use serde_json::{Value, json};
 use super::callers::{Caller, Pass};
 use crate::command::json::Request;
 use crate::command::{BadCommand, Command, CommandError};
-use crate::display::links::links;
-use crate::display::qr;
+
+/// The refusal of a command about devices, for the owner or a newcomer.
+pub(super) const NO_DEVICES: &str = "only guests and accounts have devices: `person add NAME` creates an account";
 
 /// The most messages in one `read`.
 const MAX_READ_AT_ONCE: usize = 200;
@@ -48,8 +49,6 @@ pub(super) struct Draft {
 pub(super) enum Personal {
     /// Says whose token this is, without bringing them into the chat.
     WhoAmI {},
-    /// Returns the link that signs the caller in on another device.
-    Device {},
     Read {
         room: Option<String>,
         index: Option<u64>,
@@ -98,8 +97,7 @@ impl Own {
 impl Personal {
     /// Returns the fields of the reply, if a line is one of these commands.
     pub(super) fn answer(line: &str, pass: &Pass, node: &Node) -> Option<Result<Value, CommandError>> {
-        let command = parse::<Self>(line, &["whoami", "device", "read", "mute"])?;
-        let command = command.map_err(|error| format!("a field is missing or not what it should be: {error}"));
+        let command = parse_checked::<Self>(line, &["whoami", "read", "mute"])?;
         Some(command.and_then(|command| command.run(pass, node)).map_err(CommandError::Invalid))
     }
 
@@ -108,7 +106,7 @@ impl Personal {
             (Caller::Guest(guest), _) => guest,
             (Caller::Owner, Self::WhoAmI {}) => return Ok(json!({ "kind": "owner", "name": node.name() })),
             (Caller::Newcomer(_), Self::WhoAmI {}) => return Ok(json!({ "kind": "newcomer" })),
-            _ => return Err("only guests and accounts have devices: `person add NAME` creates an account".into()),
+            _ => return Err(NO_DEVICES.into()),
         };
         match self {
             Self::WhoAmI {} => {
@@ -116,12 +114,8 @@ impl Personal {
                 return Ok(json!({
                     "kind": "guest", "name": guest.name, "person": guest.person.to_string(),
                     "account": guests.reserved_for(guest.person), "moderator": guests.moderator(guest.person).is_some(),
+                    "other_devices": pass.token.is_some_and(|token| guests.has_other_device(token, pass.browser)),
                 }));
-            }
-            Self::Device {} => {
-                let url =
-                    links().zip(pass.token).map(|(links, token)| links.for_guests(token)).ok_or("there is no page")?;
-                return Ok(json!({ "qr": qr::rows(&url), "url": url }));
             }
             Self::Read { room, index, time, messages } => {
                 let room = room.map(|room| room_key(&room, node)).transpose()?;
@@ -153,6 +147,11 @@ fn room_key(given: &str, node: &Node) -> Result<String, String> {
     let rooms = node.rooms().known();
     let room = rooms.find(given).map_err(|error| error.to_string())?;
     Ok(room.map_or(RoomName::MAIN, |room| room.name.as_str()).into())
+}
+
+/// Like [`parse`], with a message for a command whose fields are wrong.
+pub(super) fn parse_checked<T: DeserializeOwned>(line: &str, names: &[&str]) -> Option<Result<T, String>> {
+    Some(parse(line, names)?.map_err(|error| format!("a field is missing or not what it should be: {error}")))
 }
 
 /// Parses a command if it has one of some names.

@@ -32,12 +32,19 @@ const REPLACED: Refusal = Refusal {
     link: Some("replaced"),
     ..NO_TOKEN
 };
+const SIGNED_OUT: Refusal = Refusal {
+    why: "this needs the token of a link, and this one has ended with a sign-out: get a new link from a device that is \
+          signed in, or from a member",
+    link: Some("signed_out"),
+    ..NO_TOKEN
+};
 
 /// Returns the refusal for a token that admits nobody.
 pub(super) fn of_token(token: Option<Token>, guests: &Guests) -> Refusal {
     match token.and_then(|token| guests.ended_link(token)) {
         Some(EndedLink::Lapsed) => LAPSED,
         Some(EndedLink::Replaced) => REPLACED,
+        Some(EndedLink::SignedOut) => SIGNED_OUT,
         None if token.is_some_and(|token| guests.is_link(token)) => CLOSED,
         None => NO_TOKEN,
     }

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use folkmoot::{Event, Node, Status, Token, Update};
 use http_body_util::{BodyExt as _, Limited};
 use hyper::body::Incoming;
-use hyper::header::IF_NONE_MATCH;
+use hyper::header::{IF_NONE_MATCH, USER_AGENT};
 use hyper::http::request::Parts;
 use hyper::{Method, Request, Response, StatusCode};
 use transport::runtime;
@@ -26,7 +26,7 @@ use super::news::News;
 use super::opening::Opener;
 use super::refusals::{self, FULL, GONE, NO_NAME};
 use super::tally::Tally;
-use super::{downloads, files, hooks, uploads};
+use super::{downloads, files, hooks, signing_in, uploads};
 use crate::command::json;
 use crate::display::clock;
 
@@ -90,8 +90,10 @@ impl Server {
         let is_here = ends.is_here() && !self.guard.is_forwarded(&head);
         let token = guard::token(&head.headers);
         let find = |token| Caller::find(token, is_here, self.owner, &self.node.lobby().guests());
-        let pass = token.and_then(find).map(|caller| Pass::new(caller, token, &self.node));
-        if let Some(pass) = &pass {
+        let mut pass = token.and_then(find).map(|caller| Pass::new(caller, token, &self.node));
+        if let Some(pass) = &mut pass {
+            let user_agent = head.headers.get(USER_AGENT).and_then(|value| value.to_str().ok());
+            pass.browser = signing_in::browser_kind(user_agent.unwrap_or_default());
             recognize(pass.caller.clone());
         }
         let path = self.guard.route(head.uri.path());
@@ -125,7 +127,7 @@ impl Server {
         match (path, files::find(path)) {
             (_, Some(file)) if is_read => answer::file(file, head.headers.get(IF_NONE_MATCH)),
             ("/metrics", _) | (_, Some(_)) => answer::other_method("GET, HEAD"),
-            ("/key", _) if matches!(head.method, Method::GET | Method::DELETE) => self.move_key(&head),
+            ("/key", _) if matches!(head.method, Method::GET | Method::DELETE) => self.move_key(pass.as_ref(), &head),
             ("/key", _) => answer::other_method("GET, DELETE"),
             ("/events", _) if head.method != Method::GET => answer::other_method("GET"),
             ("/do", _) if head.method != Method::POST => answer::other_method("POST"),
@@ -140,19 +142,25 @@ impl Server {
 
     /// Answers the page of another member, with a new key if it is about to move here.
     fn alive(&self, head: &Parts) -> Response<Content> {
-        if head.uri.query() != Some("key") {
+        let Some(rest) = head.uri.query().and_then(|query| query.strip_prefix("key")) else {
             return answer::alive(String::new());
-        }
+        };
+        let person = rest.strip_prefix('=').and_then(|person| person.parse().ok());
         let secrets = self.node.access().secrets();
-        let ticket = moves::ticket(&secrets, rand::random(), clock::now());
+        let ticket = moves::ticket(&secrets, rand::random(), person, clock::now());
         let key = self.move_keys.borrow().get(&ticket, &secrets, clock::now());
         answer::alive(serde_json::json!({ "ticket": ticket, "key": key }).to_string())
     }
 
-    /// Returns or retires the key of a move. The ticket is enough, since this member may not know the token yet.
-    fn move_key(&self, head: &Parts) -> Response<Content> {
+    /// Returns or retires the key of a move. The browser's history keeps the ticket, so that alone is not enough.
+    fn move_key(&self, pass: Option<&Pass>, head: &Parts) -> Response<Content> {
+        let Some(Caller::Guest(guest)) = pass.map(|pass| &pass.caller) else {
+            return answer::refusal(refusals::of_token(guard::token(&head.headers), &self.node.lobby().guests()));
+        };
+        let ticket = head.uri.query().unwrap_or_default();
         let mut keys = self.move_keys.borrow_mut();
-        let mut key = keys.get(head.uri.query().unwrap_or_default(), &self.node.access().secrets(), clock::now());
+        let mut key = keys.get(ticket, &self.node.access().secrets(), clock::now());
+        key = key.filter(|_| moves::is_for(ticket, guest.person));
         if head.method == Method::DELETE
             && let Some(used) = key.take()
         {

@@ -225,7 +225,7 @@ fn account_code(error: &AccountError) -> &'static str {
         | AccountError::Restored(_)
         | AccountError::Duplicated(_)
         | AccountError::StillOpen => "bad_command",
-        AccountError::Ended(_) => "left",
+        AccountError::Ended(_) | AccountError::SignedOut => "left",
         _ => "quota",
     }
 }
