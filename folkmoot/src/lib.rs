@@ -147,6 +147,7 @@ pub use crate::admission::access::Access;
 pub use crate::admission::allow_file::{AllowFile, AllowFileError};
 pub use crate::admission::gateway_token::{GatewayToken, GatewayTokenError};
 pub use crate::admission::private_file::{PrivateFile, PrivateFileError};
+pub use crate::admission::roll_file::RollFileError;
 pub use crate::admission::secret_file::{SecretFile, SecretFileError};
 pub use crate::admission::tickets::InviteOnceError;
 pub use crate::events::update::{Stage, Transfer, Update};

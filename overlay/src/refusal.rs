@@ -46,6 +46,8 @@ pub enum Refusal {
     InvitationUsed,
     /// The time of the one-time invitation is over.
     InvitationExpired,
+    /// The group has removed somebody who has this secret, so it now admits only the ids that were known then.
+    NotOnRoll,
 }
 
 impl Refusal {
@@ -69,6 +71,7 @@ impl fmt::Display for Refusal {
             Self::NotAllowed => "this id is not on the list of allowed members",
             Self::InvitationUsed => "somebody used this invitation already",
             Self::InvitationExpired => "this invitation has expired",
+            Self::NotOnRoll => "the group has removed somebody, and its earlier invitations admit nobody new",
         })
     }
 }

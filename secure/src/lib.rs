@@ -74,6 +74,7 @@ mod invite;
 mod noise;
 mod record;
 mod relay;
+mod roll;
 mod secret;
 mod secrets;
 mod seen;
@@ -93,6 +94,7 @@ pub use crate::record::{
     LENGTH_BYTES, MAX_FRAMES_BYTES, MAX_RECORD_BYTES, Opened, Opener, RecordError, Sealer, record_length,
 };
 pub use crate::relay::{RelayError, RelayKeys, SEAL_BYTES};
+pub use crate::roll::Roll;
 pub use crate::secret::{Secret, SecretId, SecretIdError};
 pub use crate::secrets::{MAX_SECRET_FILE_BYTES, Secrets, SecretsError};
 pub use crate::seen::SeenFlights;

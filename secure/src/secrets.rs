@@ -72,13 +72,30 @@ impl Secrets {
         self.0.iter()
     }
 
+    /// Returns true if one of the secrets has this id.
+    pub fn contains(&self, id: SecretId) -> bool {
+        self.iter().any(|secret| secret.id() == id)
+    }
+
+    /// Returns the list with another secret in the place of one.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_replaced(&self, id: SecretId, other: Secret) -> Self {
+        let mut secrets = Self(Vec::with_capacity(MAX_SECRETS));
+        for secret in self {
+            // The list may have had the other secret already.
+            let _ = secrets.add(if secret.id() == id { other.clone() } else { secret.clone() });
+        }
+        secrets
+    }
+
     /// Adds a secret behind the others.
     ///
     /// # Errors
     ///
     /// The secret is there already, or the list is full. The list stays as it was.
     pub fn add(&mut self, secret: Secret) -> Result<(), SecretsError> {
-        if self.iter().any(|other| other.id() == secret.id()) {
+        if self.contains(secret.id()) {
             return Err(SecretsError::Repeated(secret.id()));
         }
         if self.0.len() == MAX_SECRETS {

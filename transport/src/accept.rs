@@ -18,7 +18,6 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use futures::channel::oneshot;
 use futures::future::{Either, select};
 use overlay::{DialError, LEVEL_2_VERSION, PROTOCOL_VERSION, Patience, Refusal};
 use tracing::debug;
@@ -92,6 +91,14 @@ async fn welcome(shared: &Arc<Shared>, stream: TcpStream, from: SocketAddr, toke
     let expected = handshaken.hello.expected;
     let peer = info.id;
     let name = info.name.clone();
+    // A removed member is told of its removal instead, so that it stops.
+    let is_admitted = lock(&shared.door).keys().admits(peer, handshaken.wire.channel.secret);
+    if !is_admitted && shared.with_peering(|peering, _| peering.ban_of(peer)).is_none() {
+        other(&name).rejected(Refusal::NotOnRoll);
+        let refused = handshake::refuse(handshaken.wire, &shared.local, Refusal::NotOnRoll, None);
+        runtime::timeout(shared.timeout, refused).await;
+        return;
+    }
     // The handshake so far is the only measure of the round trip. A slow peer gets extra time by that measure.
     let patience = Patience::for_round_trip(began.elapsed(), shared.timeout);
     let usual = shared.beat.patience(shared.timeout).min(STRANGER_TIMEOUT.saturating_sub(began.elapsed()));
@@ -132,7 +139,7 @@ async fn welcome(shared: &Arc<Shared>, stream: TcpStream, from: SocketAddr, toke
 async fn redeem(shared: &Shared, handshaken: Handshaken, other: OtherEnd<'_>) {
     let Handshaken { wire, hello, .. } = handshaken;
     let redeemed = lock(&shared.door).redeem(wire.channel.secret, hello.peer.id, clock::now());
-    let saved = if redeemed.is_ok() { next_save(shared) } else { None };
+    let saved = if redeemed.is_ok() { shared.next_save() } else { None };
     // This signal causes the save, so it comes after the bearer has joined those who wait for it.
     shared.tickets_changed.give();
     if let Some(saved) = saved {
@@ -152,17 +159,6 @@ async fn redeem(shared: &Shared, handshaken: Handshaken, other: OtherEnd<'_>) {
             runtime::timeout(shared.timeout, handshake::refuse(wire, &shared.local, refusal, None)).await;
         }
     }
-}
-
-/// Returns a future that succeeds when the tickets have next been saved, or `None` if nobody saves them.
-fn next_save(shared: &Shared) -> Option<oneshot::Receiver<()>> {
-    let (sender, saved) = oneshot::channel();
-    let mut bearers = lock(&shared.bearers);
-    let waiting = bearers.as_mut()?;
-    // Bearers that have given up are dropped, or the list would grow for as long as the disk hangs.
-    waiting.retain(|bearer| !bearer.is_canceled());
-    waiting.push(sender);
-    Some(saved)
 }
 
 /// Lets a stranger prove the group's secret, and then who it is.

@@ -11,6 +11,7 @@ use overlay::{Address, Incarnation};
 use secure::{Identity, Secret, Secrets};
 
 use crate::error::ConfigError;
+use crate::keys::KeptRoll;
 
 /// The settings of one member's mesh.
 #[derive(Clone, Debug)]
@@ -25,6 +26,8 @@ pub struct Config {
     /// The secrets of the group: peers without any of them are not let in. By default everybody is. Links are encrypted
     /// either way.
     pub secrets: Secrets,
+    /// The roll of an earlier run, which limits whom one of those secrets admits.
+    pub roll: Option<KeptRoll>,
     /// The identity of this peer, from which its id follows.
     pub identity: Identity,
     /// The number of this run, one life of the peer's process. Others prefer a later run to an earlier one.
@@ -49,6 +52,7 @@ impl Config {
             advertise: None,
             group: "default".into(),
             secrets: Secrets::new(Secret::open()),
+            roll: None,
             identity: Identity::random(),
             incarnation: Incarnation(1),
             name: name.into(),

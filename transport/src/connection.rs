@@ -158,6 +158,7 @@ impl Shared {
                 Received::Relayed(class, frame) => self.relay(&link, class, frame, &mut events).await,
                 Received::Links(_) if self.is_leftover(&link) => {}
                 Received::Links(links) => self.handle_links(peer, links).await,
+                Received::Roll(roll) => self.handle_roll(&link, &roll),
                 Received::Hash(hash) => {
                     let now = Instant::now();
                     self.update_overlay(|overlay| overlay.handle_hash(peer, hash, now));

@@ -11,7 +11,7 @@ use std::fmt;
 
 use bytes::Bytes;
 use overlay::{Farewell, PeerId, PeerInfo, Ping, Refusal};
-use secure::SecretId;
+use secure::{Roll, SecretId};
 use serde::{Deserialize, Serialize};
 
 use crate::certificates::Links;
@@ -26,6 +26,7 @@ use crate::certificates::Links;
 ///     |<===== Ping, frames =========>|
 ///     |<===== Links ================>|   link states
 ///     |<===== Accepts ==============>|   other secrets than in the hello
+///     |<===== Roll =================>|   after a removal: whom the secret still admits
 ///     |------ Bye ------------------>|   the last frame of either end
 /// ```
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -54,11 +55,13 @@ pub(crate) enum Control {
     /// The number of the decision that has removed the dialler. It follows the acceptor's [`Refusal::Barred`] in a
     /// record of its own, because 0.1.6 could not decode a longer refusal, and reads nothing after one.
     Ban(u64),
+    /// The sender's roll, at the start of a link and after each change. Only a group at level 4 has one.
+    Roll(Roll),
 }
 
 impl Control {
     pub(crate) fn to_bytes(&self) -> Vec<u8> {
-        overlay::encode(self).expect("a control message is a few hundred bytes of plain fields")
+        overlay::encode(self).expect("a control message is far shorter than a message may be")
     }
 }
 

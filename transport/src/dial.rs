@@ -18,7 +18,7 @@ use overlay::{Action, Connection, DialError, DialFailure, MAX_PATIENCE, Patience
 use tracing::debug;
 
 use crate::connection_log::OtherEnd;
-use crate::handshake;
+use crate::handshake::{self, Handshaken};
 use crate::lock::lock;
 use crate::runtime::{self, TcpStream};
 use crate::shared::{DueDials, Shared};
@@ -100,8 +100,7 @@ async fn greet(
     runtime::prepare(&stream);
     let own_end = stream.local_addr().ok();
     let to = stream.peer_addr().ok();
-    let secrets = lock(&shared.door).secrets().clone();
-    let greeted = handshake::introduce(stream, &shared.local, &secrets, expected).await;
+    let greeted = introduce(shared, stream, expected).await;
     // A duplicate only means that the two have a link already, which is not worth a line in the connection log.
     if let Err((error, _)) = &greeted
         && *error != DialError::Refused(Refusal::Duplicate)
@@ -112,6 +111,10 @@ async fn greet(
     let peer = handshaken.hello.peer.id;
     if let Some(refusal) = shared.update_peering(|peering, _| peering.refusal(peer)) {
         handshake::refuse(handshaken.wire, &shared.local, refusal, None).await;
+        return Err((DialError::Excluded, Some(peer)));
+    }
+    if !lock(&shared.door).keys().admits(peer, handshaken.wire.channel.secret) {
+        handshake::refuse(handshaken.wire, &shared.local, Refusal::NotOnRoll, None).await;
         return Err((DialError::Excluded, Some(peer)));
     }
     // A stranger may have taken over the member's address. A link to it could merge two groups.
@@ -127,6 +130,26 @@ async fn greet(
         }
     }
     Ok(peer)
+}
+
+/// Makes the handshake. If the other end does not know the pass, this dials again with the group's secret.
+async fn introduce(shared: &Shared, stream: TcpStream, expected: Option<PeerId>) -> Result<Handshaken, DialFailure> {
+    let to = stream.peer_addr().ok();
+    let secrets = lock(&shared.door).secrets().clone();
+    let proofs = lock(&shared.door).keys().for_dialling();
+    let mut greeted = handshake::introduce(stream, &shared.local, &proofs[0], &secrets, expected).await;
+    if let (Err((DialError::NotLetIn, _)), Some(proof), Some(to)) = (&greeted, proofs.get(1), to) {
+        let stream = runtime::connect(to).await.map_err(|error| (connect_error(error), None))?;
+        runtime::prepare(&stream);
+        greeted = handshake::introduce(stream, &shared.local, proof, &secrets, expected).await;
+    }
+    match greeted {
+        // A removed person has the group's secret too, and must not make this member believe that it is the removed one.
+        Err((DialError::Barred { .. }, Some(by))) if lock(&shared.door).keys().is_off_roll(by) => {
+            Err((DialError::Excluded, Some(by)))
+        }
+        other => other,
+    }
 }
 
 fn connect_error(error: io::Error) -> DialError {

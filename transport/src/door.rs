@@ -11,14 +11,17 @@
 use std::time::Instant;
 
 use overlay::{PeerId, Refusal};
-use secure::{FIRST_FLIGHT_BYTES, FirstFlight, HandshakeBudget, Preamble, Secret, SecretId, Secrets, SeenFlights};
+use secure::{
+    FIRST_FLIGHT_BYTES, FirstFlight, HandshakeBudget, Preamble, Roll, Secret, SecretId, Secrets, SeenFlights,
+};
 
+use crate::keys::Keys;
 use crate::tickets::{Ticket, Tickets};
 
 /// The secrets that let a dialler in, and the defences against replayed handshakes.
 #[derive(Debug)]
 pub(crate) struct Door {
-    secrets: Secrets,
+    keys: Keys,
     tickets: Tickets,
     seen: SeenFlights,
     budget: HandshakeBudget,
@@ -34,26 +37,38 @@ pub(crate) enum Stranger {
 }
 
 impl Door {
-    pub(crate) fn new(secrets: Secrets, now: Instant) -> Self {
-        Self { secrets, tickets: Tickets::default(), seen: SeenFlights::default(), budget: HandshakeBudget::new(now) }
+    pub(crate) fn new(keys: Keys, now: Instant) -> Self {
+        Self { keys, tickets: Tickets::default(), seen: SeenFlights::default(), budget: HandshakeBudget::new(now) }
     }
 
     /// Returns the secrets that this peer accepts.
     pub(crate) fn secrets(&self) -> &Secrets {
-        &self.secrets
+        self.keys.own()
+    }
+
+    pub(crate) fn keys(&self) -> &Keys {
+        &self.keys
+    }
+
+    /// Merges a roll into this peer's. Returns true if that has changed anything. Tickets end with the pass that they give.
+    pub(crate) fn merge_roll(&mut self, roll: &Roll) -> bool {
+        let Some(keys) = self.keys.with_roll(roll) else { return false };
+        self.tickets.revoke(keys.open());
+        self.keys = keys;
+        true
     }
 
     /// Replaces the secrets. Connections that are open stay open. Tickets for a secret that is gone end.
     pub(crate) fn replace(&mut self, secrets: Secrets) {
-        self.tickets.revoke(&secrets);
-        self.secrets = secrets;
+        self.keys = self.keys.with_given(secrets);
+        self.tickets.revoke(self.keys.open());
     }
 
     /// Adds the ticket of a one-time invitation. Returns false if too many are open.
     pub(crate) fn add_ticket(&mut self, ticket: Ticket, now: Instant) -> bool {
         let is_added = self.tickets.add(ticket, now);
         // The ticket may come from an earlier run, and the group may have changed its secret since.
-        self.tickets.revoke(&self.secrets);
+        self.tickets.revoke(self.keys.open());
         is_added
     }
 
@@ -64,7 +79,7 @@ impl Door {
 
     /// Returns true if the secret is one of the group. A peer that proved another one has a ticket, and gets no link.
     pub(crate) fn is_of_group(&self, id: SecretId) -> bool {
-        self.secrets.iter().any(|secret| secret.id() == id)
+        self.keys.all().any(|secret| secret.id() == id)
     }
 
     /// Uses a ticket up, and returns the secret to hand out for it. That is the secret for which the ticket was issued,
@@ -75,7 +90,7 @@ impl Door {
     /// The ticket has been used or has expired, or the group has dropped its secret.
     pub(crate) fn redeem(&mut self, ticket: SecretId, bearer: PeerId, now: Instant) -> Result<Secret, Refusal> {
         let gives = self.tickets.redeem(ticket, bearer, now)?;
-        self.secrets.iter().find(|secret| secret.id() == gives).cloned().ok_or(Refusal::InvitationExpired)
+        self.keys.open().iter().find(|secret| secret.id() == gives).cloned().ok_or(Refusal::InvitationExpired)
     }
 
     /// Checks the first flight of a dialler. This costs a hash for each secret and each ticket.
@@ -89,7 +104,7 @@ impl Door {
         flight: &[u8; FIRST_FLIGHT_BYTES],
         group: &str,
     ) -> Result<FirstFlight, Stranger> {
-        let first = FirstFlight::check(preamble, flight, group, self.secrets.iter().chain(self.tickets.secrets()));
+        let first = FirstFlight::check(preamble, flight, group, self.keys.all().chain(self.tickets.secrets()));
         let first = first.ok_or(Stranger::NotLetIn)?;
         // Only flights that prove a secret are remembered, so that random bytes cannot push those out of the memory.
         let is_new = self.seen.handle_gate(first.gate());
@@ -117,7 +132,7 @@ mod tests {
         let open = TicketState::Open { left: Duration::from_secs(60), gives: old.id() };
         let tickets = [(); 3].map(|()| Ticket { secret: Secret::random(), state: open });
         let [first, second, third] = tickets.each_ref().map(|ticket| ticket.secret.id());
-        let mut door = Door::new(Secrets::new(old.clone()), now);
+        let mut door = Door::new(Keys::new(Secrets::new(old.clone()), None), now);
         assert!(tickets.iter().all(|ticket| door.add_ticket(ticket.clone(), now)));
         assert_eq!(door.redeem(first, bob, now).map(|secret| secret.id()), Ok(old.id()));
 
@@ -134,7 +149,7 @@ mod tests {
         }
 
         // A run that begins with other secrets restores a ticket of before.
-        let mut next = Door::new(secrets, now);
+        let mut next = Door::new(Keys::new(secrets, None), now);
         assert!(next.add_ticket(tickets[2].clone(), now));
         assert_eq!(next.redeem(third, eve, now).unwrap_err(), Refusal::InvitationExpired);
     }

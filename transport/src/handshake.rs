@@ -182,10 +182,11 @@ pub(crate) async fn refuse_removed(mut wire: Wire, local: &LocalPeer, ban: u64) 
 pub(crate) async fn introduce(
     stream: TcpStream,
     local: &LocalPeer,
+    proof: &Secret,
     secrets: &Secrets,
     expected: Option<PeerId>,
 ) -> Result<Handshaken, DialFailure> {
-    let mut wire = dial(stream, local, secrets, expected).await.map_err(|error| (error, None))?;
+    let mut wire = dial(stream, local, proof, secrets, expected).await.map_err(|error| (error, None))?;
     let run_key = wire.channel.run_key;
     match wire.receive().await.map_err(|error| (error, None))? {
         Control::Hello(hello) => match local.judge(&hello, run_key) {
@@ -219,7 +220,7 @@ pub(crate) async fn redeem(
     local: &LocalPeer,
     ticket: &Secrets,
 ) -> Result<(PeerId, Secret), DialFailure> {
-    let mut wire = dial(stream, local, ticket, None).await.map_err(|error| (error, None))?;
+    let mut wire = dial(stream, local, ticket.first(), ticket, None).await.map_err(|error| (error, None))?;
     let run_key = wire.channel.run_key;
     match wire.receive().await.map_err(|error| (error, None))? {
         Control::Secret(HandedSecret { certificate, secret }) => {
@@ -247,16 +248,17 @@ pub(crate) async fn hand_out(mut wire: Wire, local: &LocalPeer, secret: &Secret)
 async fn dial(
     stream: TcpStream,
     local: &LocalPeer,
+    proof: &Secret,
     secrets: &Secrets,
     expected: Option<PeerId>,
 ) -> Result<Wire, DialError> {
     let to = stream.peer_addr();
     let own = local.versions.own();
-    match dial_with(own, stream, local, secrets, expected).await {
+    match dial_with(own, stream, local, proof, secrets, expected).await {
         Err(DialError::Version(theirs @ LEVEL_2_VERSION..=LEVEL_4_VERSION)) if own < theirs => {
             let stream = runtime::connect(to.map_err(broken)?).await.map_err(broken)?;
             runtime::prepare(&stream);
-            dial_with(theirs, stream, local, secrets, expected).await
+            dial_with(theirs, stream, local, proof, secrets, expected).await
         }
         outcome => outcome,
     }
@@ -267,11 +269,12 @@ async fn dial_with(
     version: u16,
     stream: TcpStream,
     local: &LocalPeer,
+    proof: &Secret,
     secrets: &Secrets,
     expected: Option<PeerId>,
 ) -> Result<Wire, DialError> {
     let preamble = Preamble { version, cipher: Cipher::fastest() };
-    let (dialler, first) = Dialler::start(preamble, &local.group, secrets.first(), &local.run_key);
+    let (dialler, first) = Dialler::start(preamble, &local.group, proof, &local.run_key);
     (&stream).write_all(&first).await.map_err(broken)?;
     // A refusal is shorter than an answer, so only that much is read at first.
     let start: [u8; PREAMBLE_BYTES] = read(&stream).await.map_err(|error| match error {

@@ -26,7 +26,7 @@ pub async fn knock(address: SocketAddr, config: Config) -> Result<PeerInfo, Dial
     let local = LocalPeer::new(&config, Address::from(address));
     let greeting = async {
         let stream = connect(address).await?;
-        handshake::introduce(stream, &local, &config.secrets, None).await
+        handshake::introduce(stream, &local, config.secrets.first(), &config.secrets, None).await
     };
     let handshaken = runtime::timeout(config.timeout, greeting).await.unwrap_or(Err((DialError::TimedOut, None)))?;
     // The other end has consented to a link and waits for the decision. A refusal ends that in good order.

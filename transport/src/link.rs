@@ -54,6 +54,8 @@ pub(crate) struct Link {
     pub(crate) secret: SecretId,
     /// The secrets that the peer accepts.
     accepts: Mutex<Vec<SecretId>>,
+    /// The pass of the last roll that the peer has sent.
+    pass: Mutex<Option<SecretId>>,
     /// The address of the other end.
     pub(crate) address: Option<SocketAddr>,
     stream: TcpStream,
@@ -122,6 +124,7 @@ impl Link {
             peer,
             secret,
             accepts: Mutex::new(accepts),
+            pass: Mutex::new(None),
             address: stream.peer_addr().ok(),
             stream,
             outgoing: Mutex::new(Outgoing { queue: Queue::default(), pen }),
@@ -167,6 +170,15 @@ impl Link {
 
     pub(crate) fn handle_accepts(&self, accepts: Vec<SecretId>) {
         *lock(&self.accepts) = accepts;
+    }
+
+    pub(crate) fn note_pass(&self, pass: SecretId) {
+        *lock(&self.pass) = Some(pass);
+    }
+
+    /// Returns true if the peer has shown that it knows of the removals which this pass follows.
+    pub(crate) fn knows_pass(&self, pass: SecretId) -> bool {
+        *lock(&self.pass) == Some(pass)
     }
 
     /// Sends a message that overtakes bulk.

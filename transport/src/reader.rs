@@ -24,7 +24,7 @@ use bytes::Bytes;
 use futures::AsyncReadExt;
 use futures::future::{Either, select};
 use overlay::{Class, DecodeError, Farewell, MAX_MESSAGE_BYTES, Unreachable};
-use secure::{MAX_RECORD_BYTES, Opened, Opener, RecordError};
+use secure::{MAX_RECORD_BYTES, Opened, Opener, RecordError, Roll};
 use tracing::{debug, trace};
 
 use crate::certificates::Links;
@@ -52,6 +52,8 @@ pub(crate) enum Received {
     Relayed(Class, Bytes),
     /// A message about link states (who has a link to whom). Its certificates have not been checked yet.
     Links(Links),
+    /// The other end's roll.
+    Roll(Roll),
     /// A ping, with the hash of the other end's table of link states.
     Hash(u64),
     /// The other end's goodbye, with the version of its last link state. Nothing follows.
@@ -241,6 +243,7 @@ impl Link {
             }
             Control::Bye { farewell, version } => return Some(Received::Farewell { farewell, version }),
             Control::Links(links) => return Some(Received::Links(links)),
+            Control::Roll(roll) => return Some(Received::Roll(roll)),
             Control::Accepts(accepts) => self.handle_accepts(accepts),
             Control::Refused(_) => self.end(Unreachable::Ended),
             // These belong to the handshake, which is over.

@@ -9,10 +9,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use overlay::Unreachable;
-use secure::Secrets;
+use secure::{Secret, SecretId, Secrets};
 
 use crate::link::Link;
-use crate::local::ids;
 use crate::lock::lock;
 use crate::runtime;
 use crate::shared::Shared;
@@ -22,8 +21,8 @@ const RENEWAL_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Replaces the secrets of a running mesh, and informs all neighbours.
 pub(crate) fn replace_secrets(shared: &Arc<Shared>, secrets: Secrets) {
-    let kept = ids(&secrets);
     lock(&shared.door).replace(secrets);
+    let kept = accepted(shared);
     // One-time invitations end with the secret that they give, and that must be saved.
     shared.tickets_changed.give();
     for link in &shared.connections() {
@@ -46,6 +45,10 @@ pub(crate) fn replace_secrets(shared: &Arc<Shared>, secrets: Secrets) {
 
 /// Returns the links that were made with a secret that is gone.
 fn outdated(shared: &Shared) -> Vec<Arc<Link>> {
-    let accepted = ids(lock(&shared.door).secrets());
+    let accepted = accepted(shared);
     shared.connections().into_iter().filter(|link| !accepted.contains(&link.secret)).collect()
+}
+
+fn accepted(shared: &Shared) -> Vec<SecretId> {
+    lock(&shared.door).keys().all().map(Secret::id).collect()
 }

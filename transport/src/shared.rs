@@ -38,6 +38,7 @@ use crate::event::Event;
 use crate::events::EventSender;
 use crate::handshake::Handshaken;
 use crate::heartbeat::Heartbeat;
+use crate::keys::Keys;
 use crate::link::{Common, Link, Neighbour};
 use crate::local::{LocalPeer, ids};
 use crate::lock::lock;
@@ -71,7 +72,7 @@ pub(crate) struct Shared {
     pub(crate) announcement_changed: Signal,
     /// The signal that there may be something to dial.
     pub(crate) dialling: Signal,
-    /// The signal that a one-time invitation was made or used, or that the secrets have changed.
+    /// The signal that a one-time invitation was made or used, or that the secrets or the roll have changed.
     pub(crate) tickets_changed: Signal,
     /// The newcomers that wait until the use of their one-time invitations is saved, or `None` if nobody saves that.
     pub(crate) bearers: Mutex<Option<Vec<oneshot::Sender<()>>>>,
@@ -161,7 +162,7 @@ impl Shared {
             meter: Arc::default(),
             beat: Arc::new(Heartbeat::new(heartbeat)),
             overlay: Mutex::new(Overlay::new(local.info.clone())),
-            door: Mutex::new(Door::new(config.secrets.clone(), Instant::now())),
+            door: Mutex::new(Door::new(Keys::new(config.secrets.clone(), config.roll.clone()), Instant::now())),
             certificates: Mutex::new(Certificates::new(local.group.clone(), local.certificate.clone())),
             relay_keys: Mutex::new(RelayKeys::new(local.run_key.clone(), local.certificate.clone())),
             announcing: AtomicBool::new(false),
@@ -307,6 +308,17 @@ impl Shared {
         None
     }
 
+    /// Returns a future that succeeds when the tickets and the roll have next been saved, or `None` if nobody saves them.
+    pub(crate) fn next_save(&self) -> Option<oneshot::Receiver<()>> {
+        let (sender, saved) = oneshot::channel();
+        let mut bearers = lock(&self.bearers);
+        let waiting = bearers.as_mut()?;
+        // Bearers that have given up are dropped, or the list would grow for as long as the disk hangs.
+        waiting.retain(|bearer| !bearer.is_canceled());
+        waiting.push(sender);
+        Some(saved)
+    }
+
     // Links.
 
     /// Returns the links whose connections are open, suspected or not.
@@ -381,6 +393,7 @@ impl Shared {
         }
         // The overlay's lock, which the next line takes, must not be taken under this one.
         drop(registry);
+        self.greet_with_roll(&link);
         link.ping(self.with_overlay(Overlay::table_hash), now);
         // If the secrets have changed during the handshake, there was no link yet on which to announce that.
         let accepted = ids(lock(&self.door).secrets());

@@ -23,7 +23,7 @@ impl<'a> Access<'a> {
 
     /// Returns an invitation to the group through this member. A group without a secret needs none.
     pub fn invitation(self) -> Option<Invitation> {
-        let secret = self.secrets().first().clone();
+        let secret = self.mesh.secret_for_invitations();
         let me = self.mesh.me();
         let is_open = secret.id() == Secret::open().id();
         let invitation = Invitation::new(self.group, secret, me.id, self.mesh.addresses());
@@ -42,6 +42,15 @@ impl<'a> Access<'a> {
     /// Returns the secrets that this member accepts.
     pub fn secrets(self) -> Secrets {
         self.mesh.secrets()
+    }
+
+    /// Returns the secrets by which members and newcomers find this member on the local network.
+    #[doc(hidden)]
+    pub fn secrets_for_discovery(self) -> Secrets {
+        let mut secrets = self.secrets();
+        // Until somebody is removed, invitations have the first of them.
+        let _ = secrets.add(self.mesh.secret_for_invitations());
+        secrets
     }
 
     /// Replaces the group's secrets at this member. It keeps all links that they allow, and makes the others anew.

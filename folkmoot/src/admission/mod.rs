@@ -7,5 +7,6 @@ pub(crate) mod followed;
 pub(crate) mod gateway_token;
 pub mod input;
 pub mod private_file;
+pub(crate) mod roll_file;
 pub(crate) mod secret_file;
 pub(crate) mod tickets;

@@ -13,6 +13,7 @@ use tracing::warn;
 use transport::{Mesh, Ticket, TicketState, runtime};
 
 use crate::admission::private_file::{self, PrivateFile, PrivateFileError};
+use crate::admission::roll_file;
 
 const LOG_TARGET: &str = "node::admission::tickets";
 
@@ -36,7 +37,7 @@ pub enum InviteOnceError {
 
 /// Makes an invitation that lets one newcomer in through this member.
 pub(crate) fn invite(mesh: &Mesh, group: &str, lifetime: Duration) -> Result<Invitation, InviteOnceError> {
-    let gives = mesh.secrets().first().id();
+    let gives = mesh.secret_for_invitations().id();
     if gives == Secret::open().id() {
         return Err(InviteOnceError::Open);
     }
@@ -47,7 +48,7 @@ pub(crate) fn invite(mesh: &Mesh, group: &str, lifetime: Duration) -> Result<Inv
     if mesh.add_ticket(ticket) { Ok(invitation) } else { Err(InviteOnceError::Full) }
 }
 
-/// Restores the tickets of the last run, and keeps the file up to date until the mesh has closed. Returns a channel
+/// Restores the tickets of the last run, and keeps their file and that of the roll up to date until the mesh has closed. Returns a channel
 /// that closes after the last write.
 pub(crate) async fn keep(directory: PathBuf, mesh: Mesh) -> oneshot::Receiver<()> {
     mesh.require_saved_tickets();
@@ -58,17 +59,24 @@ pub(crate) async fn keep(directory: PathBuf, mesh: Mesh) -> oneshot::Receiver<()
         Err(error) => warn!(target: LOG_TARGET, %error, "earlier one-time invitations no longer work"),
     }
     let (running, ended) = oneshot::channel();
-    runtime::spawn_on_event_loop(save_changes(path, mesh).map(|()| drop(running)));
+    runtime::spawn_on_event_loop(save_changes(path, roll_file::path(&directory), mesh).map(|()| drop(running)));
     ended
 }
 
-async fn save_changes(path: PathBuf, mesh: Mesh) {
+async fn save_changes(path: PathBuf, roll_path: PathBuf, mesh: Mesh) {
     let mut goes_on = true;
     let mut has_failed = false;
     while goes_on {
         goes_on = mesh.tickets_changed().await;
         let file = path.clone();
-        let saved = mesh.save_tickets(|tickets| on_a_thread(&path, move || write(&file, &tickets))).await;
+        let roll_path = roll_path.clone();
+        let save = |tickets: Vec<Ticket>| {
+            let roll = mesh.roll();
+            on_a_thread(&path, move || {
+                roll_file::write(&roll_path, roll.as_ref()).and_then(|()| write(&file, &tickets))
+            })
+        };
+        let saved = mesh.save_tickets(save).await;
         // A bearer keeps asking, and each question causes another attempt.
         if !has_failed && let Err(error) = &saved {
             warn!(target: LOG_TARGET, %error, "one-time invitations admit nobody until their file can be written");
@@ -78,7 +86,7 @@ async fn save_changes(path: PathBuf, mesh: Mesh) {
 }
 
 /// Works with a file that may be slow.
-async fn on_a_thread<T: Send + 'static>(
+pub(crate) async fn on_a_thread<T: Send + 'static>(
     path: &Path,
     work: impl FnOnce() -> Result<T, PrivateFileError> + Send + 'static,
 ) -> Result<T, PrivateFileError> {

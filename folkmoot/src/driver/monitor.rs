@@ -145,7 +145,7 @@ impl Monitor {
         if !is_member {
             self.seed_errors.insert(address.clone(), error.clone());
         }
-        if *error == DialError::NotLetIn {
+        if matches!(error, DialError::NotLetIn | DialError::Refused(Refusal::NotOnRoll)) {
             self.other_secrets.insert(address.clone());
         } else {
             self.other_secrets.remove(address);

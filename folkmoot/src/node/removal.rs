@@ -1,11 +1,20 @@
 //! Removing members from the group, and letting them back in.
 
-use group::{AllowError, Ended, LeaderError, Name, RemoveError};
+use std::time::{Duration, Instant};
+
+use group::{AllowError, Ended, Group, LeaderError, Name, RemoveError};
 use member::Removable;
 use overlay::PeerId;
+use transport::runtime;
 
 use super::Node;
 use crate::driver::Caller;
+
+/// The longest wait for the disk to have the roll.
+const SAVE_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The longest wait for the linked members to answer with it.
+const SPREAD_TIMEOUT: Duration = Duration::from_secs(1);
 
 impl Node {
     /// Removes a member for good: everybody ends its links, and refuses its id from now on. If nobody has the name,
@@ -31,7 +40,9 @@ impl Node {
     pub async fn allow(&self, peer: PeerId) -> Result<(), AllowError> {
         self.ask_group(Caller::Allowed, move |group, id, now| group.allow(id, peer, now))
             .await
-            .map_err(LeaderError::from)?
+            .map_err(LeaderError::from)??;
+        self.mesh.add_to_roll(peer);
+        Ok(())
     }
 }
 
@@ -62,6 +73,32 @@ impl Removals<'_> {
     pub async fn namesakes(self, name: &str) -> Result<Vec<PeerId>, Ended> {
         let name = name.to_owned();
         self.node.call(move |cx| cx.member.chat().directory().namesakes(&name)).await
+    }
+
+    /// Makes the earlier invitations of a group of laptops admit nobody new, because a removed member has them. Returns
+    /// the laptops that have not heard of that, or `None` if the invitations go on working.
+    pub async fn end_invitations(self, removed: PeerId) -> Result<Option<Vec<Name>>, Ended> {
+        let Node { mesh, .. } = self.node;
+        let laptops = self.node.call(move |cx| cx.member.group().voter_view().laptops_without(removed)).await?;
+        if !laptops.is_some_and(|laptops| mesh.remove_from_roll(removed, laptops)) {
+            return Ok(None);
+        }
+        if runtime::timeout(SAVE_TIMEOUT, mesh.until_roll_is_saved()).await != Some(true) {
+            return Ok(None);
+        }
+        let deadline = Instant::now() + SPREAD_TIMEOUT;
+        let is_linked = |peer: &PeerId| mesh.links().iter().any(|link| link.peer.id == *peer);
+        while mesh.unaware_of_roll().iter().any(is_linked) && Instant::now() < deadline {
+            runtime::sleep(SPREAD_TIMEOUT / 100).await;
+        }
+        let unaware = mesh.unaware_of_roll();
+        let name_all = move |group: &Group| {
+            let staying = unaware.into_iter().filter(|peer| !group.register().is_barred(*peer));
+            staying.map(|peer| group.name_of(peer)).collect::<Vec<_>>()
+        };
+        let mut names = self.node.call(move |cx| name_all(cx.member.group())).await?;
+        names.sort();
+        Ok(Some(names))
     }
 
     /// Removes the member with this id, whoever has its name now.

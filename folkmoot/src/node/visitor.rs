@@ -72,7 +72,8 @@ impl Visitor {
     /// Nobody with that secret answers within `join_timeout`, or the group refuses this identity.
     pub async fn visit(&self, config: &Config) -> Result<Kinship, StartError> {
         let on_any_port = Config { port: 0, any_port: false, ..config.clone() };
-        let (mesh, mut events) = seeds::listen(&on_any_port, Some(&self.0), true).await.map_err(StartError::Listen)?;
+        let (mesh, mut events) =
+            seeds::listen(&on_any_port, Some(&self.0), None, true).await.map_err(StartError::Listen)?;
         seeds::dial(&mesh, &config.leaders, Vec::new());
         seeds::dial_for_anybody(&mesh, &self.0);
         let mut attempts = config.leaders.iter().map(|address| (address.clone(), None)).collect();

@@ -15,6 +15,7 @@ use store::{OpenError, Shortage};
 use thiserror::Error;
 use transport::ListenError;
 
+use crate::admission::roll_file::RollFileError;
 use crate::settings::config::ConfigError;
 
 /// The reasons why a member did not start. No part of it keeps running.
@@ -62,6 +63,9 @@ pub enum StartError {
     /// A data directory that is not usable.
     #[error(transparent)]
     DataDir(#[from] OpenError),
+    /// A data directory whose list of admitted members is not usable.
+    #[error(transparent)]
+    Roll(#[from] RollFileError),
     /// Another process that runs with the identity of this one, or has done so since its data directory was copied.
     #[error(
         "another process runs with the identity of this member, or this data directory is an old copy: if two copies \
@@ -173,6 +177,7 @@ fn joining_remedy(attempts: &[(Address, Option<DialError>)]) -> String {
                 Wording::new("ask a member for an invitation (`folkmoot invite`) and use `folkmoot join`, or ", "");
             Some(format!("{how}give the group's {SECRET_FILE} and {GROUP}"))
         }
+        Some(DialError::Refused(Refusal::NotOnRoll)) => Some("ask a member for a new invitation".into()),
         Some(DialError::Version(_)) => Some("upgrade the older of the two programs".into()),
         Some(DialError::Excluded) => Some(format!("add its id to {ALLOW_FILE}, or join through another member")),
         Some(DialError::Busy) => Some(format!("try again, or raise {JOIN_TIMEOUT}")),

@@ -11,6 +11,7 @@
 //! whose closing could otherwise stop the group. In this file, a *laptop* is a member that was started with
 //! `folkmoot open`.
 
+use std::collections::BTreeSet;
 use std::time::Instant;
 
 use overlay::PeerId;
@@ -18,7 +19,7 @@ use overlay::PeerId;
 use super::Group;
 use crate::awaited::{Awaited, AwaitedVoter};
 use crate::name::Name;
-use crate::service::ForeignGroup;
+use crate::service::{ForeignGroup, Level};
 
 /// The voters as one member sees them.
 #[derive(Clone, Copy, Debug)]
@@ -118,6 +119,22 @@ impl VoterView<'_> {
     /// Returns true for the member of `folkmoot open` in a group without fixed voters, where people come and go.
     pub fn is_among_laptops(self) -> bool {
         self.group.engine.gate.is_laptop && self.group.charter().is_none()
+    }
+
+    /// Returns all known members of a group of laptops at level 4, including the absent ones, except a removed one.
+    /// Returns `None` for any other group, or if a member in reach is no laptop.
+    pub fn laptops_without(self, removed: PeerId) -> Option<BTreeSet<PeerId>> {
+        let Self { group } = self;
+        let me = group.me().id;
+        let present: Vec<PeerId> =
+            group.roster().map(|member| member.rank.peer).filter(|peer| *peer != removed).collect();
+        let is_server =
+            |peer: &PeerId| *peer != me && group.has_hello_of(*peer) && !group.engine.layers.observers.contains(*peer);
+        if !self.is_among_laptops() || group.level() < Level::FOUR || removed == me || present.iter().any(is_server) {
+            return None;
+        }
+        let known = present.into_iter().chain(group.register().holders()).chain(group.history().log().voters());
+        Some(known.chain([me]).filter(|peer| *peer != removed && !group.register().is_barred(*peer)).collect())
     }
 
     /// Returns true for the member of `folkmoot open` in a group with fixed voters, unless it is one of those voters.

@@ -26,7 +26,8 @@ pub(super) async fn remove(node: &Node, given: &str) -> Outcome {
         return Err(explain(refusal.clone(), |why| why));
     }
     let (url, level) = removal::retire_guest_url(node, id, is_server, watch).await?;
-    let (hooks, mut aftermath) = removal::ways_back(node, &url).await?;
+    let unreached = node.removals().end_invitations(id).await?;
+    let (hooks, mut aftermath) = removal::ways_back(node, &url, unreached.as_deref()).await?;
     let warnings = Vec::from_iter(removal::files_taken(last_copies));
     for warning in &warnings {
         aftermath += &format!("; {warning}");
@@ -34,7 +35,7 @@ pub(super) async fn remove(node: &Node, given: &str) -> Outcome {
     match verdict {
         Ok(()) => {
             let notice = format!("messages get their numbers without its vote; {aftermath}");
-            Ok(Reply::Removed { id, notice, hooks, name, warnings, url, level })
+            Ok(Reply::Removed { id, notice, hooks, name, warnings, unreached, url, level })
         }
         Err(error) => {
             aftermath.extend(level.text.map(|text| format!("; {text}")));

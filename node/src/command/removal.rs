@@ -15,6 +15,7 @@ use super::level_watch::LevelWatch;
 use super::reply::{Outcome, Reply};
 use super::text::guest_url::GuestUrl;
 use super::text::level::{LevelNotice, TakenBack};
+use super::text::notices;
 use super::text::phrases::list;
 
 /// The notice about a removed guest.
@@ -32,7 +33,8 @@ const MAY_RETURN_FOR_MODERATOR: &str =
     "; whoever has the guest URL can join again: @web close stops that until a member opens it, and signs nobody out";
 
 /// The notice about a removed member of a group with a secret, which the remedy follows.
-const SECRET_KEPT: &str = "it still has the group's secret, and can join under another id";
+const SECRET_KEPT: &str =
+    "the removal is incomplete, because it still has the group's secret, and can join under another id";
 
 /// The notice about a removed member of a group without a secret.
 const OPEN_GROUP: &str = "this group has no secret, so anybody can join under another id: `folkmoot secret new` makes \
@@ -93,7 +95,8 @@ pub(super) async fn remove(node: &Node, given: String, with_files: bool) -> Outc
         until_vote_ends(node, removed).await?;
     }
     let (url, level) = retire_guest_url(node, removed, is_server, watch).await?;
-    let (hooks, mut notice) = ways_back(node, &url).await?;
+    let unreached = node.removals().end_invitations(removed).await?;
+    let (hooks, mut notice) = ways_back(node, &url, unreached.as_deref()).await?;
     let mut warnings = Vec::from_iter(files_taken(last_copies));
     warnings.extend(unaware_voters(node, &name).await?);
     warnings.iter().for_each(|warning| notice += &format!("; {warning}"));
@@ -103,7 +106,7 @@ pub(super) async fn remove(node: &Node, given: String, with_files: bool) -> Outc
     let namesakes = remaining_namesakes(node, name.as_str(), |other| other != removed).await?;
     notice += &addition(namesakes.clone());
     warnings.extend(namesakes);
-    Ok(Reply::Removed { id: removed, notice, hooks, name: given, warnings, url, level })
+    Ok(Reply::Removed { id: removed, notice, hooks, name: given, warnings, unreached, url, level })
 }
 
 /// Retires the guest URL that a removed member knows, if that is a person. Replacing a server ends nobody's invitation.
@@ -169,8 +172,15 @@ pub(super) async fn awaited_voter(
 }
 
 /// Returns the remaining hooks, and the notice about all the ways in which a removed member could still get in.
-pub(super) async fn ways_back(node: &Node, url: &GuestUrl) -> Result<(Vec<Name>, String), Ended> {
-    let secret = if node.status().await?.secrets.is_empty() {
+/// `unreached` is given if the earlier invitations have ended.
+pub(super) async fn ways_back(
+    node: &Node,
+    url: &GuestUrl,
+    unreached: Option<&[Name]>,
+) -> Result<(Vec<Name>, String), Ended> {
+    let secret = if let Some(unreached) = unreached {
+        notices::invitations_ended(unreached)
+    } else if node.status().await?.secrets.is_empty() {
         OPEN_GROUP.to_owned()
     } else if node.voters().is_among_laptops().await? {
         let open = format!("folkmoot open {}", node.group());

@@ -188,6 +188,9 @@ pub(crate) enum Reply {
         /// The parts of the notice that are about rare dangers. A terminal prints each by itself.
         #[serde(skip)]
         warnings: Vec<String>,
+        /// The laptops that still take earlier invitations, if the removal has ended those.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        unreached: Option<Vec<Name>>,
         #[serde(flatten)]
         url: GuestUrl,
         #[serde(flatten)]

@@ -62,6 +62,7 @@ fn each_reply_has_its_fields() {
         hooks: Vec::new(),
         name: "bob".into(),
         warnings: Vec::new(),
+        unreached: None,
         url: Default::default(),
         level: Default::default(),
     };

@@ -100,8 +100,16 @@ impl Answers {
             Ok(Reply::Stored { file, copies, .. }) => vec![Shown::Answer(notices::stored(file, *copies, Ids::Short))],
             // The reaction's own line says the same, unless the message has other alerts too.
             Ok(Reply::Alerts(AlertReply::Acked(acked))) if acked.is_whole => Vec::new(),
-            Ok(Reply::Removed { id, name, hooks, warnings, url, level, .. }) => {
-                let mut lines = removal::notices(name, self.met.lacks_secret(*id), hooks, warnings, &self.node).await;
+            Ok(Reply::Removed { id, name, hooks, warnings, unreached, url, level, .. }) => {
+                let mut lines = removal::notices(
+                    name,
+                    self.met.lacks_secret(*id),
+                    unreached.as_deref(),
+                    hooks,
+                    warnings,
+                    &self.node,
+                )
+                .await;
                 lines.extend(url.text().map(Shown::Answer));
                 lines.extend(level.text.clone().map(Shown::Answer));
                 lines

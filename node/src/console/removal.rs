@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use folkmoot::text::escape;
 use folkmoot::{Event, Name, Node, PeerId, Via};
 
+use crate::command::text::notices::invitations_ended;
 use crate::command::text::phrases::list;
 use crate::command::text::shown::Shown;
 use crate::session::{Member, Opened};
@@ -36,6 +37,7 @@ impl Met {
 pub(super) async fn notices(
     name: &str,
     lacks_secret: bool,
+    unreached: Option<&[Name]>,
     hooks: &[Name],
     warnings: &[String],
     node: &Node,
@@ -44,6 +46,8 @@ pub(super) async fn notices(
     let mut notices = Vec::new();
     if lacks_secret {
         notices.push(format!("{name} is removed, and has not been here since the secret changed"));
+    } else if let Some(unreached) = unreached {
+        notices.push(format!("{name} is removed: {}", invitations_ended(unreached)));
     } else if node.status().await.is_ok_and(|status| status.secrets.is_empty()) {
         notices.push(format!(
             "{name} is removed, but anybody can join a group without a secret: see `folkmoot secret --help`"

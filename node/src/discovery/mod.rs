@@ -282,7 +282,7 @@ impl Follower {
     async fn follow(&mut self) -> Option<()> {
         let mut announced = Vec::new();
         loop {
-            self.config.secrets = self.node.access().secrets();
+            self.config.secrets = self.node.access().secrets_for_discovery();
             let tags = tags(&self.config);
             // Queries back off to one an hour. So that groups still meet after an outage, each leader keeps announcing,
             // and so does a member without one.
@@ -376,8 +376,10 @@ async fn member_at(addresses: &[SocketAddr], me: Option<PeerId>, config: &Config
                 failed.push(format!("{address}: that is this member's address"));
             }
             Ok(PeerInfo { id, name, .. }) => return Ok(Found { address, id, name: Some(name) }),
-            // The group has a list of allowed ids. This member asks without its own, which may be on the list.
-            Err((DialError::Refused(Refusal::NotAllowed), Some(id))) => return Ok(Found { address, id, name: None }),
+            // The group admits only some ids. This member asks without its own, which may be one of them.
+            Err((DialError::Refused(Refusal::NotAllowed | Refusal::NotOnRoll), Some(id))) => {
+                return Ok(Found { address, id, name: None });
+            }
             Err((error, _)) => failed.push(format!("{address}: {error}")),
         }
     }

@@ -262,7 +262,7 @@ impl Failure {
             Self::PortTaken { .. } | Self::Page(_) | Self::Consul(_) | Self::Discovery(_) | Self::Control { .. } => 5,
             Self::Start(StartError::Listen(_) | StartError::Gateway(_)) => 5,
             Self::Start(StartError::NotAllowed(_)) => 4,
-            Self::Start(StartError::DataDir(_)) | Self::Directory(_) => 6,
+            Self::Start(StartError::DataDir(_) | StartError::Roll(_)) | Self::Directory(_) => 6,
             Self::Start(StartError::Removed) => 7,
             Self::Start(StartError::Obstacle(folkmoot::Obstacle::LostHistory)) => 6,
             Self::Start(StartError::Obstacle(_)) => 4,

@@ -23,6 +23,7 @@ use store::{OpenError, Shortage, Unusable};
 use transport::{ListenError, Mesh, PlainListener, runtime};
 
 use super::{About, Node};
+use crate::admission::roll_file::{self, RollFileError};
 use crate::admission::tickets;
 use crate::driver::{Driver, Handle, Inputs, Layers, Outputs, Reader, Readers, Replies, Shared, follow_secrets};
 use crate::events::Events;
@@ -115,7 +116,7 @@ async fn start_holding(
     let seeds: Vec<_> = config.leaders.iter().chain(remembered).cloned().collect();
     let takes_any_port = (extras.is_roaming || !seeds.is_empty()) && !may_found;
     let config = &seeds::choose_address(config, extras, saved.as_ref(), takes_any_port).await;
-    let listening = seeds::listen(config, saved.as_ref(), takes_any_port).await;
+    let listening = seeds::listen(config, saved.as_ref(), read_roll(config).await?, takes_any_port).await;
     let (mesh, links) = listening.map_err(StartError::Listen)?;
     held.mesh = Some(mesh.clone());
     let tickets = config.data_dir.clone().map(|directory| tickets::keep(directory, mesh.clone()));
@@ -189,6 +190,13 @@ async fn start_holding(
         file_expiry: extras.file_expiry,
     };
     Ok((Node { about: Arc::new(about), calls, lines, users, casts, mesh, shared }, events))
+}
+
+/// Reads the roll of an earlier run. It must be in force before the member listens.
+async fn read_roll(config: &Config) -> Result<Option<transport::KeptRoll>, RollFileError> {
+    let Some(path) = config.data_dir.as_deref().map(roll_file::path) else { return Ok(None) };
+    let file = path.clone();
+    tickets::on_a_thread(&path, move || Ok(roll_file::read(&file))).await?
 }
 
 /// Starts the parts beside the driver, except the state machine.

@@ -3,7 +3,7 @@
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use overlay::{Address, Incarnation, PeerId};
-use transport::{Events, ListenError, Mesh};
+use transport::{Events, KeptRoll, ListenError, Mesh};
 
 use super::{arrival, ports};
 use crate::settings::config::Config;
@@ -37,13 +37,19 @@ fn address_to_bind(config: &Config, extras: &Extras, saved: Option<&Saved>) -> I
 }
 
 /// Listens under the identity that the disk has, or else under a new one. `joins` is true if any port will do.
-pub(crate) async fn listen(config: &Config, saved: Option<&Saved>, joins: bool) -> Result<(Mesh, Events), ListenError> {
+pub(crate) async fn listen(
+    config: &Config,
+    saved: Option<&Saved>,
+    roll: Option<KeptRoll>,
+    joins: bool,
+) -> Result<(Mesh, Events), ListenError> {
     let new = transport::Config::new(config.name.as_str());
     let settings = transport::Config {
         listen: config.listening_address(),
         advertise: config.advertise.clone(),
         group: config.group.clone(),
         secrets: config.secrets.clone(),
+        roll,
         incarnation: saved.map_or(Incarnation::only(new.identity.id()), |saved| saved.incarnation),
         identity: saved.map_or(new.identity, |saved| saved.identity.clone()),
         priority: config.priority,

@@ -137,6 +137,15 @@ pub(crate) fn disk_trouble(trouble: &str) -> String {
     )
 }
 
+/// Returns the notice for a removal that has ended the earlier invitations of a group of laptops.
+pub(crate) fn invitations_ended(unreached: &[Name]) -> String {
+    let ended = "earlier invitations admit nobody new, and `invite` shows the next one";
+    if unreached.is_empty() {
+        return ended.to_owned();
+    }
+    format!("{ended}; until they meet a laptop that knows of this, they still work at: {}", list(unreached))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -136,7 +136,8 @@ pub(super) fn complete(
     if is_alone && matches!(opened, Opened::Joined | Opened::Resumed) {
         diagnostics::tell(&escape(&format!(
             "nobody else is here yet: if others are online but not found, add --leader with the address of one; if \
-             one of them has used --new-secret, run `folkmoot open {group} --rejoin` with their new invitation"
+             one of them has used --new-secret, or has removed somebody before meeting you, run \
+             `folkmoot open {group} --rejoin` with their new invitation"
         )));
     }
     Ok(opened)
