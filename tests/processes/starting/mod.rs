@@ -11,6 +11,7 @@ mod lost_laptops;
 mod new_secret;
 mod observing;
 mod opening;
+mod removal;
 
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
@@ -78,6 +79,10 @@ impl User {
 }
 
 const OFFLINE: &str = "--bind=127.0.0.1 --discover=false";
+
+fn invited(user: &User, launch: Launch, invitation: &str) -> Launch {
+    user.open(launch).with("--invite-file", user.receive(invitation))
+}
 
 fn start(command: &mut Command) -> Process {
     Process::spawn(&format!("{:?}", command.get_args()), command)

@@ -6,7 +6,7 @@ use mesh_tests::places::{eventually, history, place_of, until_voters};
 use mesh_tests::{Cluster, Launch, PATIENCE};
 use rexpect::session::spawn_command;
 
-use super::{OFFLINE, User, assert_says};
+use super::{OFFLINE, User, assert_says, invited};
 use crate::fronts::screen::Screen;
 
 #[test]
@@ -339,8 +339,4 @@ fn an_observer_follows_fixed_voters_to_their_new_secret_but_cannot_make_one() {
     let observer = mesh.start(invited(&ana, mesh.launch("ana"), &invitation()).switch("--rejoin"));
     assert_eq!(observer.id(), id);
     place_of(observer, &observer.say("after"));
-}
-
-fn invited(user: &User, launch: Launch, invitation: &str) -> Launch {
-    user.open(launch).with("--invite-file", user.receive(invitation))
 }
