@@ -92,11 +92,12 @@ fn a_shared_name_opens_signed_in_and_a_sign_out_clears_each_origin_or_names_it()
     alice.resume();
     mesh.agree();
 
-    // Only a real key lets the page open its second window.
+    // Below level 4, each origin has the link. Only a real key lets the page open its second window.
     browser.types("#sign-out", " ");
+    click(&browser, "[name=own-computer]");
     browser.types(AGREE, " ");
     browser.shows(&format!("Could not sign out at {}.", second.as_str().unwrap()));
-    browser.shows("history still signs in");
+    browser.shows("Your link still works");
     assert!(!stores(&browser, &token) && !stores(&browser, "psst"));
     browser.new_tab(&bookmark);
     browser.shows("You are not signed in");

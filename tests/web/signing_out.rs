@@ -218,7 +218,8 @@ fn sign_out_while_the_first_member_is_down(open: impl Fn(&str, &Cluster) -> Opti
     let travelled = browser.evaluate("return performance.getEntriesByType('navigation')[0].name + localStorage.guest");
     assert!(!travelled.to_string().contains(link.token()), "{travelled}");
     browser.evaluate("window.open = () => void (window.hasOpened = true)");
-    browser.press_button("#sign-out");
+    // WebKit's window is so narrow that this button is in the closed drawer.
+    browser.evaluate("document.querySelector('#sign-out').click()");
     browser.press_button(AGREE);
     browser.wait_for_text("Your former link works no more");
     assert_eq!(browser.evaluate("return Boolean(window.hasOpened)"), false);

@@ -67,7 +67,7 @@ fn a_sign_out_deletes_unsent_messages() {
     browser.until("JSON.stringify(localStorage).includes('a secret')");
     click(&browser, "#sign-out");
     click(&browser, AGREE);
-    browser.shows("You are signed out");
+    browser.shows("This page has forgotten you");
     assert!(!stores(&browser, "tunnel") && !stores(&browser, "secret"));
 }
 

@@ -240,6 +240,11 @@ impl Directory<'_> {
         members.map(|known| (known.id, known.name.clone())).collect()
     }
 
+    /// Returns the name under which somebody was last met, or else has last written.
+    pub fn last_name(self, id: PeerId) -> Option<Name> {
+        self.chat.find_person(&id.to_string()).map(|known| known.name)
+    }
+
     /// Returns the members with data directories that were last known under a name, including removed ones. Each
     /// comes with the time when it last came, went or wrote, the earliest first.
     pub fn members_called(self, name: &str) -> Vec<(PeerId, Timestamp)> {

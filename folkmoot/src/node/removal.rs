@@ -1,9 +1,10 @@
 //! Removing members from the group, and letting them back in.
 
+use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use group::{AllowError, Ended, Group, LeaderError, Name, RemoveError};
-use member::Removable;
+use group::{AllowError, Ended, LeaderError, Name, RemoveError};
+use member::{Member, Removable};
 use overlay::PeerId;
 use transport::runtime;
 
@@ -79,7 +80,7 @@ impl Removals<'_> {
     /// the laptops that have not heard of that, or `None` if the invitations go on working.
     pub async fn end_invitations(self, removed: PeerId) -> Result<Option<Vec<Name>>, Ended> {
         let Node { mesh, .. } = self.node;
-        let laptops = self.node.call(move |cx| cx.member.group().voter_view().laptops_without(removed)).await?;
+        let laptops = self.node.call(move |cx| known_laptops(cx.member, removed)).await?;
         if !laptops.is_some_and(|laptops| mesh.remove_from_roll(removed, laptops)) {
             return Ok(None);
         }
@@ -92,13 +93,7 @@ impl Removals<'_> {
             runtime::sleep(SPREAD_TIMEOUT / 100).await;
         }
         let unaware = mesh.unaware_of_roll();
-        let name_all = move |group: &Group| {
-            let staying = unaware.into_iter().filter(|peer| !group.register().is_barred(*peer));
-            staying.map(|peer| group.name_of(peer)).collect::<Vec<_>>()
-        };
-        let mut names = self.node.call(move |cx| name_all(cx.member.group())).await?;
-        names.sort();
-        Ok(Some(names))
+        Ok(Some(self.node.call(move |cx| names_of_staying(cx.member, unaware)).await?))
     }
 
     /// Removes the member with this id, whoever has its name now.
@@ -106,4 +101,23 @@ impl Removals<'_> {
         let asked = self.node.ask_group(Caller::Removed, move |group, id, now| group.remove_peer(id, peer, name, now));
         asked.await.map_err(LeaderError::from)?
     }
+}
+
+/// Returns the identities for a first roll, or `None` if the group cannot have one.
+fn known_laptops(member: &Member, removed: PeerId) -> Option<BTreeSet<PeerId>> {
+    let mut laptops = member.group().voter_view().laptops(removed)?;
+    // The group remembers only the last holder of a name, but one person may have two laptops under theirs.
+    laptops.extend(member.chat().directory().members_with_disks().into_iter().map(|(peer, _)| peer));
+    laptops.retain(|peer| *peer != removed && !member.group().register().is_barred(*peer));
+    Some(laptops)
+}
+
+/// Returns the names of those peers that are not removed, in order.
+fn names_of_staying(member: &Member, peers: Vec<PeerId>) -> Vec<Name> {
+    let mut names = Vec::new();
+    for peer in peers.into_iter().filter(|peer| !member.group().register().is_barred(*peer)) {
+        names.push(member.chat().directory().last_name(peer).unwrap_or_else(|| member.group().name_of(peer)));
+    }
+    names.sort();
+    names
 }

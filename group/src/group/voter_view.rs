@@ -121,9 +121,9 @@ impl VoterView<'_> {
         self.group.engine.gate.is_laptop && self.group.charter().is_none()
     }
 
-    /// Returns all known members of a group of laptops at level 4, including the absent ones, except a removed one.
-    /// Returns `None` for any other group, or if a member in reach is no laptop.
-    pub fn laptops_without(self, removed: PeerId) -> Option<BTreeSet<PeerId>> {
+    /// Returns the known members of a group of laptops at level 4, including absent and removed ones. Returns `None` for
+    /// any other group, or if a member in reach is no laptop. The one that is being `removed` may be anything.
+    pub fn laptops(self, removed: PeerId) -> Option<BTreeSet<PeerId>> {
         let Self { group } = self;
         let me = group.me().id;
         let present: Vec<PeerId> =
@@ -134,7 +134,7 @@ impl VoterView<'_> {
             return None;
         }
         let known = present.into_iter().chain(group.register().holders()).chain(group.history().log().voters());
-        Some(known.chain([me]).filter(|peer| *peer != removed && !group.register().is_barred(*peer)).collect())
+        Some(known.chain([me]).collect())
     }
 
     /// Returns true for the member of `folkmoot open` in a group with fixed voters, unless it is one of those voters.

@@ -28,7 +28,10 @@ pub(super) async fn remove(node: &Node, given: &str) -> Outcome {
     let (url, level) = removal::retire_guest_url(node, id, is_server, watch).await?;
     let unreached = node.removals().end_invitations(id).await?;
     let (hooks, mut aftermath) = removal::ways_back(node, &url, unreached.as_deref()).await?;
-    let warnings = Vec::from_iter(removal::files_taken(last_copies));
+    let mut warnings = Vec::from_iter(removal::files_taken(last_copies));
+    if unreached.is_some() {
+        warnings.push(format!("if the laptop may have been stolen, {}", removal::new_secret_steps(node)));
+    }
     for warning in &warnings {
         aftermath += &format!("; {warning}");
     }

@@ -183,16 +183,19 @@ pub(super) async fn ways_back(
     } else if node.status().await?.secrets.is_empty() {
         OPEN_GROUP.to_owned()
     } else if node.voters().is_among_laptops().await? {
-        let open = format!("folkmoot open {}", node.group());
-        format!(
-            "{SECRET_KEPT}: leave and run `{open} --new-secret`, whose invitation the others paste into `{open} --rejoin`"
-        )
+        format!("{SECRET_KEPT}: {}", new_secret_steps(node))
     } else {
         format!("{SECRET_KEPT}: change the secret, as `folkmoot secret --help` says")
     };
     let link = if url.lets_back_in { LINK_KEPT } else { "" };
     let (hooks, hooks_kept) = remaining_hooks(node).await?;
     Ok((hooks, format!("{secret}{link}{hooks_kept}")))
+}
+
+/// Says how a group of laptops changes its secret.
+pub(super) fn new_secret_steps(node: &Node) -> String {
+    let open = format!("folkmoot open {}", node.group());
+    format!("leave and run `{open} --new-secret`, whose invitation the others paste into `{open} --rejoin`")
 }
 
 async fn remove_guest(node: &Node, id: PeerId, given: String, with_files: bool) -> Outcome {

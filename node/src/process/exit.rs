@@ -14,7 +14,7 @@ use folkmoot::{
 };
 use secure::InviteError;
 use thiserror::Error;
-use transport::{DialError, ListenError};
+use transport::{DialError, ListenError, Refusal};
 
 use crate::logs::LogError;
 use crate::process::program;
@@ -76,7 +76,7 @@ pub(crate) enum Failure {
     /// A file without a usable token for the gateway.
     #[error(transparent)]
     Token(#[from] GatewayTokenError),
-    /// A one-time invitation that lets nobody in any more.
+    /// An invitation that lets nobody in any more.
     #[error("{0}: ask for a new one")]
     Ticket(String),
     /// Another member at the address of the one that invited.
@@ -229,7 +229,11 @@ impl Failure {
 
     /// Returns the failure of somebody with an invitation. Its addresses are not those of the command line.
     pub(crate) fn of_guest(self) -> Self {
+        let has_ended = |(_, error): &(_, _)| *error == Some(DialError::Refused(Refusal::NotOnRoll));
         match self {
+            Self::Start(StartError::NotJoined { attempts, .. }) if attempts.iter().any(has_ended) => {
+                Self::Ticket(Refusal::NotOnRoll.to_string())
+            }
             Self::Start(StartError::NotJoined { limit, attempts }) => Self::NotReached { limit, attempts },
             other => other,
         }

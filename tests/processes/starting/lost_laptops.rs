@@ -4,7 +4,7 @@ use mesh_tests::places::{eventually, place_of, until_voters};
 use mesh_tests::{Cluster, Peer};
 use serde_json::json;
 
-use super::User;
+use super::{User, assert_says};
 
 #[test]
 fn a_newcomer_gives_up_the_laptop_that_took_the_only_vote_home() {
@@ -31,13 +31,13 @@ fn a_newcomer_gives_up_the_laptop_that_took_the_only_vote_home() {
     });
 
     let plain = ben.run("remove cy").stdout.concat();
-    for hint in ["remove cy --lost", &format!("folkmoot open {} --new-secret", mesh.group()), "--rejoin"] {
-        assert!(plain.contains(hint), "{plain}");
-    }
+    assert!(plain.contains("remove cy --lost"), "{plain}");
     eventually("waiting for a removed voter is a fault", || ben.run("doctor").code == 1);
     for _ in 0..2 {
         let removed = ben.run("remove cy --lost");
-        assert_eq!(removed.code, 0, "{removed:?}");
+        for hint in [&format!("folkmoot open {} --new-secret", mesh.group()), "--rejoin"] {
+            assert_says(&removed, 0, hint);
+        }
         assert_eq!(mesh.peer("ben").ask(json!({"do": "status"}))["quorum"], true);
     }
     assert_eq!(place_of(mesh.peer("ana"), &waiting), place_of(mesh.peer("ben"), &waiting));
@@ -159,8 +159,9 @@ fn a_group_with_fixed_voters_refuses_the_option() {
 fn assert_newcomer_asks_for_an_id(lose_old_laptop: impl FnOnce(&Cluster)) {
     let [ana, old, new, cy] = [(); 4].map(|()| User::new());
     let mut mesh = Cluster::empty();
-    let invitation = mesh.start(ana.open(mesh.launch("ana")).switch("--new")).ready().text("invitation");
+    mesh.start(ana.open(mesh.launch("ana")).switch("--new")).ready();
     let join = |mesh: &mut Cluster, user: &User, name: &str| {
+        let invitation = ana.run("invite").stdout.concat();
         let launch = user.open(mesh.launch(name)).with("--invite-file", user.receive(&invitation));
         let id = mesh.start(launch).ready().text("id");
         until_voters(mesh, 2);

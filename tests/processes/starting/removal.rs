@@ -42,7 +42,11 @@ fn earlier_invitations_admit_nobody_new_and_everybody_else_stays() {
     let reply = remove(mesh.peer("ana"), "cy");
     assert_eq!(reply["unreached"], json!([]));
     assert!(reply.text("notice").contains("earlier invitations admit nobody new"), "{reply:?}");
-    assert_says(&stranger(mesh.launch("mal"), &old, mesh.peer("ben")), 4, "ask for a new invitation");
+    assert_says(
+        &stranger(mesh.launch("mal"), &old, mesh.peer("ben")),
+        4,
+        "earlier invitations admit nobody new: ask for a new one",
+    );
     assert_eq!(stranger(mesh.launch("mal"), &ticket, mesh.peer("ben")).code, 4);
 
     // Each remaining laptop can invite, and a newcomer gets a link to all.
@@ -81,11 +85,28 @@ fn a_laptop_that_was_closed_returns_by_itself_and_meets_a_newcomer() {
 }
 
 #[test]
+fn both_laptops_of_one_person_stay() {
+    let [ana, at_home, at_work, cy] = [(); 4].map(|()| User::new());
+    let mut mesh = Cluster::empty();
+    let invitation = crew(&mut mesh, &ana, &[("cy", &cy)]);
+    for laptop in [&at_home, &at_work] {
+        let ben = mesh.start(invited(laptop, mesh.launch("ben"), &invitation));
+        place_of(ben, &ben.say("hello"));
+        ben.leave();
+        eventually("ben is away", || mesh.peer("ana").members().len() == 2);
+    }
+    assert_eq!(remove(mesh.peer("ana"), "cy")["unreached"], json!(["ben", "ben"]));
+    mesh.peer("ana").say("after");
+    mesh.start(at_home.open(mesh.launch("ben"))).hears("after");
+}
+
+#[test]
 fn who_gets_in_at_an_unaware_laptop_is_cut_off_and_reads_nothing_later_until_invited() {
     let [ana, ben, cy, mal] = [(); 4].map(|()| User::new());
     let mut mesh = Cluster::empty();
     let old = crew(&mut mesh, &ana, &[("ben", &ben), ("cy", &cy)]);
     mesh.peer("ben").leave();
+    mesh.peer("cy").leave();
     remove(mesh.peer("ana"), "cy");
     mesh.peer("ana").say("the new door code");
     mesh.peer("ana").leave();
@@ -102,7 +123,8 @@ fn who_gets_in_at_an_unaware_laptop_is_cut_off_and_reads_nothing_later_until_inv
     assert_eq!(mesh.peer("mal").times_heard("the new door code") + mesh.peer("mal").times_heard("later"), 0);
 
     // It may just as well have been a new colleague.
-    let confirmed = mesh.start(invited(&mal, mesh.launch("mal"), &ben.run("invite").stdout.concat()).switch("--rejoin"));
+    let confirmed =
+        mesh.start(invited(&mal, mesh.launch("mal"), &ben.run("invite").stdout.concat()).switch("--rejoin"));
     assert_eq!(confirmed.id(), id);
     confirmed.hears("later");
     confirmed.leave();
