@@ -3,11 +3,11 @@
 /** @import { Guest } from './identity.js' */
 import { disconnect, isAlive } from './connection.js';
 import { $, ask, make } from './dom.js';
-import { actAs, revoke } from './exchange.js';
 import { me } from './group.js';
 import { guest, signOut } from './session.js';
 import { forgetEverywhere, notCleared } from './signout.js';
 import { list } from './text.js';
+import { actAs, revoke } from './tokens.js';
 
 /** @param {string} text */
 const paragraph = text => make('p', {}, text);

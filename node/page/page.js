@@ -10,7 +10,6 @@ import { $, find, make, modal, show, warn } from './dom.js';
 import { showDraft } from './drafts.js';
 import './drawer.js';
 import { handle } from './events.js';
-import { exchange } from './exchange.js';
 import './files.js';
 import { look, me } from './group.js';
 import { PERSONAL, guestOf, storedGuest } from './identity.js';
@@ -28,6 +27,7 @@ import { restoreWithheld, withholdPrivate } from './safekeeping.js';
 import './search.js';
 import { distrust, guest, hasArrived, moveTo, replaceToken, save, setGuest, signOut, tab, unsentOf } from './session.js';
 import { addDates } from './text.js';
+import { exchange } from './tokens.js';
 import { recount } from './unread.js';
 import { hideUnsent, packUnsent } from './unsent.js';
 

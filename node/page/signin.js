@@ -2,11 +2,11 @@
 
 import { askAndSaveLink, requestPersistence } from './credentials.js';
 import { $, ask, make } from './dom.js';
-import { actAs, revoke } from './exchange.js';
 import { PERSONAL, guestOf, markOf, storeGuest, storedGuest } from './identity.js';
 import { hasEnded } from './refusal.js';
 import { forgetEverywhere, notCleared } from './signout.js';
 import { parseJson, sessionStorage } from './storage.js';
+import { actAs, revoke } from './tokens.js';
 
 /**
  * @typedef {{ kind?: string, name?: string, person?: string, account?: string | null }} Bearer

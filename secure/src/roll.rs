@@ -206,6 +206,13 @@ mod tests {
     }
 
     #[test]
+    fn the_pass_is_what_another_implementation_of_hkdf_derives() {
+        let roll = Roll { secret: [1; 32], shares: [[2; 32]].into(), salt: [3; 32], members: ids(&[ANA]) };
+        let expected = "191f89d0dabc05f633d1fc422a02e939f60b8bb745d28879bffbbddcaa771628";
+        assert_eq!(roll.pass().bytes().map(|byte| format!("{byte:02x}")).concat(), expected);
+    }
+
+    #[test]
     fn the_roll_of_another_secret_changes_nothing() {
         let own = without(&crew(), CY);
         let mut merged = own.clone();

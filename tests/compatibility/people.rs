@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use mesh_tests::http::Visitor;
-use mesh_tests::places::{eventually_within, until_voters};
+use mesh_tests::places::{eventually, eventually_within, until_voters};
 use mesh_tests::{Cluster, Launch, PATIENCE, Peer, program};
 use serde_json::json;
 
@@ -44,6 +44,26 @@ fn ended_links_stay_refused_at_a_release_after_a_confirmation_that_did_not_know_
         eventually_within(3 * PATIENCE, "only dee is admitted", || {
             [&url, &dee, &ana, &ben, &cy].map(|it| is_refused(it, peer)) == [false, false, true, true, true]
         });
+    }
+}
+
+#[test]
+fn a_sign_out_beside_a_release_ends_the_link_once_that_is_upgraded() {
+    let mut mesh = Cluster::empty();
+    mesh.start(launch(&mesh, "alice")).ready();
+    mesh.start(launch(&mesh, "old").using(&Release::latest().node())).ready();
+    until_voters(&mesh, 2);
+    let link = Visitor::with_link(&mesh.peer("old").ask(json!({"do": "person", "add": "ana"})).text("url"));
+    eventually("alice knows ana", || !is_refused(&link, mesh.peer("alice")));
+    let browser = link.at(mesh.peer("alice")).sign_in();
+    assert_eq!(browser.act(r#"{"do":"sign_out"}"#)["link_needed"], true);
+    assert!(is_refused(&browser, mesh.peer("alice")));
+    assert!(mesh.live().into_iter().all(|peer| !is_refused(&link, peer)));
+
+    mesh.peer("old").leave();
+    mesh.start(launch(&mesh, "old")).ready();
+    for peer in mesh.live() {
+        eventually_within(3 * PATIENCE, "the link has ended", || is_refused(&link, peer) && is_refused(&browser, peer));
     }
 }
 

@@ -136,6 +136,18 @@ impl Visitor {
         Self { port: self.port, token: token.to_owned() }
     }
 
+    /// The same person with a token of their own, as a browser gets it.
+    ///
+    /// # Panics
+    ///
+    /// The member refuses.
+    #[must_use]
+    pub fn sign_in(&self) -> Self {
+        let reply = self.act(r#"{"do":"sign_in"}"#);
+        let token = reply["token"].as_str().unwrap_or_else(|| panic!("the sign-in is refused: {reply}"));
+        Self { port: self.port, token: token.to_owned() }
+    }
+
     /// The same person at another member's page.
     #[must_use]
     pub fn at(&self, peer: &Peer) -> Self {

@@ -159,6 +159,8 @@ mod tests {
             let certificates = vec![certificate()];
             (Control::Links(Links { message, certificates }), format!("00000005{hex}0000000000000001{proof}"))
         });
+        let roll = overlay::encode(&([1_u8; 32], vec![[2_u8; 32]], [3_u8; 32], vec![by])).unwrap();
+        let (roll, one) = (overlay::decode(&roll).unwrap(), "0000000000000001");
         let golden = [
             (Control::Hello(hello()), format!("00000000{proof}{peer}00{accepts}")),
             (Control::Hello(Hello { expected: Some(by), ..hello() }), format!("00000000{proof}{peer}01{id}{accepts}")),
@@ -169,6 +171,11 @@ mod tests {
             (refused(Refusal::Malformed), format!("00000001{proof}0000000400")),
             (refused(Refusal::Full), format!("00000001{proof}0000000500")),
             (refused(Refusal::Unexpected), format!("00000001{proof}0000000600")),
+            (refused(Refusal::NotOnRoll), format!("00000001{proof}0000000b00")),
+            (
+                Control::Roll(roll),
+                format!("00000009{}{one}{}{}{one}{id}", "01".repeat(32), "02".repeat(32), "03".repeat(32)),
+            ),
             (Control::Ban(9), "000000080000000000000009".into()),
             (Control::Up, "00000002".into()),
             (

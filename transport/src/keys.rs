@@ -3,6 +3,9 @@
 //! Usually each of the member's secrets admits anybody. After a removal the member may have a [`Roll`]. The group's
 //! secret then admits only those who are on it, and the roll's pass takes its place for everybody else.
 
+#[cfg(test)]
+mod partitions;
+
 use overlay::PeerId;
 use secure::{Roll, Secret, SecretId, Secrets};
 use serde::{Deserialize, Serialize};

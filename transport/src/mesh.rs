@@ -24,7 +24,7 @@ use futures::FutureExt;
 use futures::channel::oneshot;
 use futures::future::{Either, Shared as SharedFuture, select};
 use overlay::{Address, Class, Farewell, Incarnation, LinkHealth, Overlay, PeerId, PeerInfo, Route, Unreachable};
-use secure::{Roll, Secret, SecretId, Secrets};
+use secure::{SecretId, Secrets};
 
 use crate::addresses::Addresses;
 use crate::batch::Batch;
@@ -32,7 +32,6 @@ use crate::config::Config;
 use crate::connection::NextHop;
 use crate::error::{ListenError, SendError};
 use crate::events::{Events, events};
-use crate::keys::KeptRoll;
 use crate::link::Link;
 use crate::lock::lock;
 use crate::meter::Traffic;
@@ -64,7 +63,7 @@ type Switch = Arc<Mutex<Option<oneshot::Sender<()>>>>;
 /// One member's end of the mesh. Clones are the same mesh.
 #[derive(Clone, Debug)]
 pub struct Mesh {
-    shared: Arc<Shared>,
+    pub(crate) shared: Arc<Shared>,
     /// The port on which the mesh listens.
     port: u16,
     /// The signal that the mesh begins to close. From then on it dials and accepts nobody.
@@ -190,43 +189,6 @@ impl Mesh {
     /// within a few seconds, and their peers stay in reach. Tickets end with the secret that they give.
     pub fn set_secrets(&self, secrets: Secrets) {
         renewal::replace_secrets(&self.shared, secrets);
-    }
-
-    /// Returns the secret that admits anybody, for an invitation.
-    pub fn secret_for_invitations(&self) -> Secret {
-        lock(&self.shared.door).keys().open().first().clone()
-    }
-
-    /// Returns the roll, for a disk to keep.
-    pub fn roll(&self) -> Option<KeptRoll> {
-        lock(&self.shared.door).keys().kept().cloned()
-    }
-
-    /// Takes a peer off the roll, which ends all earlier invitations. The first roll has the `known` peers. Returns
-    /// false if there is no secret, or no room on the roll.
-    pub fn remove_from_roll(&self, peer: PeerId, known: BTreeSet<PeerId>) -> bool {
-        let mut roll = self.roll().map_or_else(|| Roll::new(self.secrets().first(), known), |kept| kept.roll);
-        roll.remove(peer) && self.shared.adopt_roll(&roll)
-    }
-
-    /// Lets the group's secret admit a peer again.
-    pub fn add_to_roll(&self, peer: PeerId) {
-        self.shared.add_to_roll(peer);
-    }
-
-    /// Returns the other peers on the roll that are not known to have heard of every removal.
-    pub fn unaware_of_roll(&self) -> Vec<PeerId> {
-        let Some(KeptRoll { roll, .. }) = self.roll() else { return Vec::new() };
-        let pass = roll.pass().id();
-        let has_heard = |peer| peer == self.me().id || self.shared.link(peer).is_some_and(|link| link.knows_pass(pass));
-        roll.members().iter().copied().filter(|peer| !has_heard(*peer)).collect()
-    }
-
-    /// Resolves to true once the roll has been [saved](Self::save_tickets), and to false if that has failed.
-    pub async fn until_roll_is_saved(&self) -> bool {
-        let Some(saved) = self.shared.next_save() else { return false };
-        self.shared.tickets_changed.give();
-        saved.await.is_ok()
     }
 
     /// Adds the ticket of a one-time invitation. Returns false if too many are open.

@@ -3,15 +3,75 @@
 //! A roll has the pass, so it is never relayed, and goes only over a link that it admits. It is the first thing that a new
 //! link carries. So a member that has missed a removal cuts off the removed person before it relays anything to them.
 
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
+
 use overlay::{PeerId, Unreachable};
-use secure::Roll;
+use secure::{Roll, Secret};
 
 use crate::control::Control;
+use crate::keys::KeptRoll;
 use crate::link::{Link, MAX_URGENT_BYTES};
 use crate::lock::lock;
+use crate::mesh::Mesh;
+use crate::runtime;
 use crate::shared::Shared;
 
 const _: () = assert!(Roll::MAX_BYTES < MAX_URGENT_BYTES, "a roll must fit a control frame");
+
+/// The longest wait for the disk to have a roll.
+const SAVE_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The longest wait for the linked members to answer with it.
+const SPREAD_TIMEOUT: Duration = Duration::from_secs(1);
+
+impl Mesh {
+    /// Returns the secret that admits anybody, for an invitation.
+    pub fn secret_for_invitations(&self) -> Secret {
+        lock(&self.shared.door).keys().open().first().clone()
+    }
+
+    /// Returns the roll, for a disk to keep.
+    pub fn roll(&self) -> Option<KeptRoll> {
+        lock(&self.shared.door).keys().kept().cloned()
+    }
+
+    /// Lets the group's secret admit a peer again.
+    pub fn add_to_roll(&self, peer: PeerId) {
+        self.shared.add_to_roll(peer);
+    }
+
+    /// Takes a peer off the roll, which ends all earlier invitations. The first roll has the `known` peers.
+    ///
+    /// Returns the peers on the roll that have not heard of this. Returns `None` if there is no secret, if the roll has
+    /// no room, or if it was not [saved](Self::save_tickets).
+    pub async fn remove_from_roll(&self, peer: PeerId, known: BTreeSet<PeerId>) -> Option<Vec<PeerId>> {
+        let mut roll = self.roll().map_or_else(|| Roll::new(self.secrets().first(), known), |kept| kept.roll);
+        if !(roll.remove(peer) && self.shared.adopt_roll(&roll)) {
+            return None;
+        }
+        let saved = self.shared.next_save()?;
+        self.shared.tickets_changed.give();
+        runtime::timeout(SAVE_TIMEOUT, saved).await?.ok()?;
+
+        let deadline = Instant::now() + SPREAD_TIMEOUT;
+        loop {
+            let unaware = self.unaware_of_roll();
+            if unaware.iter().all(|peer| self.shared.link(*peer).is_none()) || Instant::now() >= deadline {
+                return Some(unaware);
+            }
+            runtime::sleep(SPREAD_TIMEOUT / 100).await;
+        }
+    }
+
+    /// Returns the other peers on the roll that are not known to have heard of every removal.
+    fn unaware_of_roll(&self) -> Vec<PeerId> {
+        let Some(KeptRoll { roll, .. }) = self.roll() else { return Vec::new() };
+        let pass = roll.pass().id();
+        let has_heard = |peer| peer == self.me().id || self.shared.link(peer).is_some_and(|link| link.knows_pass(pass));
+        roll.members().iter().copied().filter(|peer| !has_heard(*peer)).collect()
+    }
+}
 
 impl Shared {
     /// Greets a new link with the roll. A peer that has proved the pass is put on it.

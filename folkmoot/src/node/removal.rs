@@ -1,21 +1,13 @@
 //! Removing members from the group, and letting them back in.
 
 use std::collections::BTreeSet;
-use std::time::{Duration, Instant};
 
 use group::{AllowError, Ended, LeaderError, Name, RemoveError};
 use member::{Member, Removable};
 use overlay::PeerId;
-use transport::runtime;
 
 use super::Node;
 use crate::driver::Caller;
-
-/// The longest wait for the disk to have the roll.
-const SAVE_TIMEOUT: Duration = Duration::from_secs(5);
-
-/// The longest wait for the linked members to answer with it.
-const SPREAD_TIMEOUT: Duration = Duration::from_secs(1);
 
 impl Node {
     /// Removes a member for good: everybody ends its links, and refuses its id from now on. If nobody has the name,
@@ -79,20 +71,8 @@ impl Removals<'_> {
     /// Makes the earlier invitations of a group of laptops admit nobody new, because a removed member has them. Returns
     /// the laptops that have not heard of that, or `None` if the invitations go on working.
     pub async fn end_invitations(self, removed: PeerId) -> Result<Option<Vec<Name>>, Ended> {
-        let Node { mesh, .. } = self.node;
-        let laptops = self.node.call(move |cx| known_laptops(cx.member, removed)).await?;
-        if !laptops.is_some_and(|laptops| mesh.remove_from_roll(removed, laptops)) {
-            return Ok(None);
-        }
-        if runtime::timeout(SAVE_TIMEOUT, mesh.until_roll_is_saved()).await != Some(true) {
-            return Ok(None);
-        }
-        let deadline = Instant::now() + SPREAD_TIMEOUT;
-        let is_linked = |peer: &PeerId| mesh.links().iter().any(|link| link.peer.id == *peer);
-        while mesh.unaware_of_roll().iter().any(is_linked) && Instant::now() < deadline {
-            runtime::sleep(SPREAD_TIMEOUT / 100).await;
-        }
-        let unaware = mesh.unaware_of_roll();
+        let Some(laptops) = self.node.call(move |cx| known_laptops(cx.member, removed)).await? else { return Ok(None) };
+        let Some(unaware) = self.node.mesh.remove_from_roll(removed, laptops).await else { return Ok(None) };
         Ok(Some(self.node.call(move |cx| names_of_staying(cx.member, unaware)).await?))
     }
 

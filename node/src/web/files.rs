@@ -41,12 +41,12 @@ static FILES: LazyLock<Vec<File>> = LazyLock::new(|| {
         "messages" "narrow" "page";
         "account" "alertlist" "alertreply" "alerts" "api" "attachment" "attention" "board" "caller" "calls" "cards"
         "clock" "complete" "compose" "connection" "conversations" "credentials" "dom" "drafts" "drawer" "emphasis"
-        "events" "exchange" "files" "forms" "gist" "group" "guess" "history" "hits" "identity" "leaving" "lines" "links" "log" "lost"
-        "markup" "message" "navigation" "notifications" "notifier" "outbox" "page" "people" "permalink" "photo" "picker"
-        "picture" "presence" "private" "probe" "proposals" "quorum" "reactions" "reading" "receipts" "recipients"
-        "refusal" "removal" "roomlist" "roommenu" "rooms" "roster" "safekeeping" "search" "session" "signin" "signout"
-        "sound" "start" "stash" "storage" "structure" "syntax" "taking" "text" "ticker" "timeline" "topic" "unread"
-        "unsent" "whispers"
+        "events" "files" "forms" "gist" "group" "guess" "history" "hits" "identity" "leaving" "lines" "links" "log"
+        "lost" "markup" "message" "navigation" "notifications" "notifier" "outbox" "page" "people" "permalink" "photo"
+        "picker" "picture" "presence" "private" "probe" "proposals" "quorum" "reactions" "reading" "receipts"
+        "recipients" "refusal" "removal" "roomlist" "roommenu" "rooms" "roster" "safekeeping" "search" "session"
+        "signin" "signout" "sound" "start" "stash" "storage" "structure" "syntax" "taking" "text" "ticker" "timeline"
+        "tokens" "topic" "unread" "unsent" "whispers"
     )
 });
 

@@ -233,8 +233,10 @@ fn check_files(recorded: &Recorded) {
 fn check_guests(recorded: &Recorded) {
     let dora = recorded.visitor(&recorded.expected["tokens"]["dora"]);
     let _stream = dora.follow("");
-    dora.act(r#"{"do":"say","text":"still here"}"#);
-    assert_eq!(recorded.alice().hears("still here")["from"], "dora");
+    for (visitor, text) in [(&dora, "still here"), (&dora.sign_in(), "from a browser")] {
+        visitor.act(&json!({"do": "say", "text": text}).to_string());
+        assert_eq!(recorded.alice().hears(text)["from"], "dora");
+    }
     recorded.visitor(&recorded.expected["tokens"]["url"]).join("gil");
     for revoked in ["url", "eve", "fay"] {
         assert!(recorded.refuses(&recorded.expected["revoked_tokens"][revoked]), "{revoked} is not refused");

@@ -47,13 +47,15 @@ pub(super) fn check_lapsed_accounts(restored: &Recorded) {
 /// A device gets the sent, read and unread messages and the read marks, and a waiting message is delivered.
 pub(super) fn check_private_messages(recorded: &Recorded) {
     let device = |name: &str| recorded.visitor(&recorded.expected["account_tokens"][name]).follow_as_device();
-    for name in ["ana", "ben"] {
-        let mut opening = device(name).through("the status", |event| event["ref"] == "status");
+    let browser =
+        |name: &str| recorded.visitor(&recorded.expected["account_tokens"][name]).sign_in().follow_as_device();
+    for (name, mut stream) in [("ana", browser("ana")), ("ben", device("ben"))] {
+        let mut opening = stream.through("the status", |event| event["ref"] == "status");
         opening.retain(|event| matches!(event["event"].as_str(), Some("private" | "private_sent" | "reading")));
         assert_has(&json!(opening), &recorded.expected["records"][name]);
     }
     let mut ana = device("ana");
-    let mut cy = device("cy");
+    let mut cy = browser("cy");
     let (_, private) = cy.until("the waiting message", |event| event["event"] == "private");
     assert_eq!(private["from"], "ana");
     assert_eq!(private["text"], "welcome, cy");
