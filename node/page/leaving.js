@@ -9,18 +9,21 @@ import { forgetEverywhere, notCleared } from './signout.js';
 import { list } from './text.js';
 import { actAs, revoke } from './tokens.js';
 
+const UNTIL_THEN = "Until then, this browser may still be signed in there. On a shared device, clear the browser's history and site data.";
+
 /** @param {string} text */
 const paragraph = text => make('p', {}, text);
 
+const lastResort = () => (me.account ? 'ask somebody who runs a member for a new link' : 'you can only join again as a new guest');
+
 /**
- * Says how a person gets back in after signing out of somebody else's computer.
+ * Says how a person gets back in without a link that works.
  * @param {boolean} [hasOtherDevice] if that is known
  */
 function wayBack(hasOtherDevice) {
-  const without = me.account ? 'ask somebody who runs a member for a new link' : 'you can only join again as a new guest';
   if (hasOtherDevice) return 'Your other devices stay signed in, and “Add a device” shows a new link there.';
-  if (hasOtherDevice === false) return `No other device of yours stays signed in, so ${without}.`;
-  return `“Add a device” shows a new link on any device that stays signed in. Without one, ${without}.`;
+  if (hasOtherDevice === false) return `No other device of yours stays signed in, so ${lastResort()}.`;
+  return `“Add a device” shows a new link on any device that stays signed in. Without one, ${lastResort()}.`;
 }
 
 /**
@@ -32,7 +35,10 @@ async function askToSignOut({ token }) {
   /** @type {boolean | undefined} */
   let hasOtherDevice;
   const explain = () => effect.replaceChildren(...(box.checked
-    ? ['Your link goes on working, and your other devices stay signed in.']
+    ? [
+      'No link ends, and you stay signed in on other devices, and at any other address of the chat that this browser has opened.',
+      `To come back here, you need a sign-in link that still works. “Add a device” shows one now. Without one, ${lastResort()}.`,
+    ]
     : [
       'The history of this browser has your link, so that link ends too. Scripts and saved copies of it stop working, and other ' +
         'browsers of this kind are signed out.',
@@ -61,7 +67,7 @@ async function askToSignOut({ token }) {
 async function tellGroup(person, isOwnComputer) {
   const remedy = me.account ? 'give you a new link' : 'remove you';
   const risk = make('p', { className: 'wrong' }, 'This page has forgotten you, but the chat could not sign you out elsewhere. Your link ' +
-    `may still work, and so may the chat's other addresses. On a shared device, ask somebody who runs a member to ${remedy}.`);
+    `may still work, and so may the chat's other addresses. On a shared device, close their tabs, and ask somebody who runs a member to ${remedy}.`);
   for (;;) {
     const reply = await revoke(person, isOwnComputer);
     if (reply || !(await ask('You are not signed out everywhere', [risk], 'Try again'))) return reply;
@@ -81,11 +87,11 @@ export async function signOutHere() {
     let aboutLink = "The link in the browser's history still signs in until the group is at level 4, so clear the history too.";
     if (hasLinkEnded) aboutLink = 'Your former link works no more.';
     else if (reply.hadEnded) aboutLink = "This sign-in had ended already. On a shared device, clear the browser's history too.";
-    else if (isOwnComputer) aboutLink = 'Your link still works.';
+    else if (isOwnComputer) aboutLink = 'No link has ended.';
     await ask(left.length ? 'You are not signed out everywhere' : 'You are signed out', [
       notCleared(left),
       paragraph(aboutLink),
-      unreached.length ? paragraph(`This has not reached ${list(unreached)} yet, and takes effect there once it has.`) : '',
+      unreached.length ? paragraph(`This has not reached ${list(unreached)} yet, and takes effect there once it has. ${UNTIL_THEN}`) : '',
     ]);
   }
   location.reload();

@@ -97,7 +97,7 @@ fn a_shared_name_opens_signed_in_and_a_sign_out_clears_each_origin_or_names_it()
     click(&browser, "[name=own-computer]");
     browser.types(AGREE, " ");
     browser.shows(&format!("Could not sign out at {}.", second.as_str().unwrap()));
-    browser.shows("Your link still works");
+    browser.shows("No link has ended");
     assert!(!stores(&browser, &token) && !stores(&browser, "psst"));
     browser.new_tab(&bookmark);
     browser.shows("You are not signed in");

@@ -148,7 +148,7 @@ fn on_ones_own_computer_the_link_stays_and_a_failed_sign_out_says_so() {
     click(&browser, "#sign-out");
     browser.shows("No other device of yours stays signed in, so ask somebody who runs a member");
     click(&browser, "[name=own-computer]");
-    browser.shows("Your link goes on working");
+    browser.shows("you need a sign-in link that still works");
 
     browser.run("window.ask = fetch; window.fetch = () => Promise.reject()");
     click(&browser, AGREE);

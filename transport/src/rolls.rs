@@ -41,15 +41,22 @@ impl Mesh {
         self.shared.add_to_roll(peer);
     }
 
-    /// Takes a peer off the roll, which ends all earlier invitations. The first roll has the `known` peers.
-    ///
-    /// Returns the peers on the roll that have not heard of this. Returns `None` if there is no secret, if the roll has
-    /// no room, or if it was not [saved](Self::save_tickets).
-    pub async fn remove_from_roll(&self, peer: PeerId, known: BTreeSet<PeerId>) -> Option<Vec<PeerId>> {
+    /// Returns true if there is a roll, and a peer is not on it.
+    pub fn is_off_roll(&self, peer: PeerId) -> bool {
+        lock(&self.shared.door).keys().is_off_roll(peer)
+    }
+
+    /// Takes a peer off the roll, which ends all earlier invitations. The first roll has the `known` peers. Returns
+    /// false if there is no secret, or no room on the roll.
+    pub fn remove_from_roll(&self, peer: PeerId, known: BTreeSet<PeerId>) -> bool {
         let mut roll = self.roll().map_or_else(|| Roll::new(self.secrets().first(), known), |kept| kept.roll);
-        if !(roll.remove(peer) && self.shared.adopt_roll(&roll)) {
-            return None;
-        }
+        roll.remove(peer) && self.shared.adopt_roll(&roll)
+    }
+
+    /// Waits until the roll is [saved](Self::save_tickets), and the linked peers have it. Returns the peers on it that
+    /// have not heard of every removal, or `None` if there is no roll or it was not saved.
+    pub async fn settle_roll(&self) -> Option<Vec<PeerId>> {
+        self.roll()?;
         let saved = self.shared.next_save()?;
         self.shared.tickets_changed.give();
         runtime::timeout(SAVE_TIMEOUT, saved).await?.ok()?;

@@ -216,9 +216,10 @@ impl Chat {
     }
 
     /// Keeps newcomers out of the guest URLs that a removed member knows. It may have been removed and let back in before.
-    pub fn retire_links_of_member(&mut self, member: PeerId, now: Instant) -> Receipt {
+    /// A removal that `is_repeated` retires no further URL.
+    pub fn retire_links_of_member(&mut self, member: PeerId, is_repeated: bool, now: Instant) -> Receipt {
         let person = Person::of(member);
-        let number = self.guests().accounts.retirements.count(person);
+        let number = self.guests().accounts.retirements.count(person).saturating_sub(is_repeated.into());
         self.publish_later(&Later::LinksRetired(person, number), now)
     }
 

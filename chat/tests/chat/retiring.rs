@@ -72,7 +72,7 @@ fn a_member_that_was_let_back_in_retires_the_url_again_with_its_next_removal() {
     let mut link = FIRST;
     for round in 0..3 {
         assert!(admits_newcomers(&member, link));
-        member.chat.retire_links_of_member(peer(5), testkit::start());
+        member.chat.retire_links_of_member(peer(5), false, testkit::start());
         assert!(!admits_newcomers(&member, link));
         link = issue(&mut member, 10 + round);
     }

@@ -19,7 +19,7 @@ use super::outputs::Outputs;
 use crate::status::diagnosis::{Host, blame_secrets, diagnose, missed_secret};
 use crate::status::finding::Finding;
 use crate::status::{
-    accounts, bottlenecks, capacity, defects, disks, files, foreigners, hooks, locks, outage, voters, work,
+    accounts, bottlenecks, capacity, defects, disks, files, foreigners, hooks, locks, outage, roll, voters, work,
 };
 
 /// How this member was told to join its group, and what its dials have met.
@@ -29,6 +29,8 @@ pub(super) struct Joining<'a> {
     pub(super) has_seed: bool,
     /// The addresses whose last dial met another secret or group.
     pub(super) other_secrets: &'a BTreeSet<Address>,
+    /// True if the last dial of some address was refused because this member is not on the roll there.
+    pub(super) is_off_roll: bool,
 }
 
 /// Diagnoses the part of the group that this member reaches, itself included. The most urgent finding comes first.
@@ -47,6 +49,12 @@ pub(super) fn group_findings(joining: &Joining<'_>, member: &Member, outputs: &O
     } else if group.voter_view().is_among_laptops() {
         // Whoever changes the secret of a group of laptops leaves first, so the laptop that stays misses no voter.
         findings.extend(missed_secret(joining.other_secrets));
+    }
+    if let Some(kept) = outputs.mesh().roll() {
+        findings.extend(roll::diagnose_others(member, kept.roll.members()));
+    }
+    if joining.is_off_roll {
+        findings.push(roll::diagnose_refused(member));
     }
     foreigners::diagnose(group, joining.group_name, &mut findings, now.instant);
     findings.extend(foreigners::diagnose_outdated(group));

@@ -61,6 +61,8 @@ pub(crate) struct Monitor {
     seed_errors: BTreeMap<Address, DialError>,
     /// The addresses of seeds and remembered members whose last dial met another secret or group.
     other_secrets: BTreeSet<Address>,
+    /// Those whose last dial was refused because this member is not on the roll.
+    other_rolls: BTreeSet<Address>,
     /// The address of each reachable peer.
     reachable: BTreeMap<PeerId, Address>,
 }
@@ -127,8 +129,12 @@ impl Monitor {
 
     /// Returns the problems in the part of the group that this member reaches, the most urgent first.
     pub(super) fn findings(&self, member: &Member, outputs: &Outputs, now: Now) -> Vec<Finding> {
-        let joining =
-            Joining { group_name: &self.group_name, has_seed: self.has_seed(), other_secrets: &self.other_secrets };
+        let joining = Joining {
+            group_name: &self.group_name,
+            has_seed: self.has_seed(),
+            other_secrets: &self.other_secrets,
+            is_off_roll: !self.other_rolls.is_empty(),
+        };
         group_findings(&joining, member, outputs, now)
     }
 
@@ -145,12 +151,15 @@ impl Monitor {
         if !is_member {
             self.seed_errors.insert(address.clone(), error.clone());
         }
-        if matches!(error, DialError::NotLetIn | DialError::Refused(Refusal::NotOnRoll)) {
-            self.other_secrets.insert(address.clone());
-        } else {
-            self.other_secrets.remove(address);
-        }
+        self.other_secrets.remove(address);
+        self.other_rolls.remove(address);
         match error {
+            DialError::NotLetIn => {
+                self.other_secrets.insert(address.clone());
+            }
+            DialError::Refused(Refusal::NotOnRoll) => {
+                self.other_rolls.insert(address.clone());
+            }
             // All hosts may have the same list of seeds, which then has each one's own address.
             DialError::Refused(Refusal::Oneself) | DialError::OnlyOneself => {
                 self.own_addresses.insert(address.clone());
@@ -170,6 +179,7 @@ impl Monitor {
     pub(super) fn handle_reachable(&mut self, peer: &PeerInfo) {
         // This peer may be one of those that had another secret. The others refuse again within seconds.
         self.other_secrets.clear();
+        self.other_rolls.clear();
         self.reachable.insert(peer.id, peer.address.clone());
     }
 

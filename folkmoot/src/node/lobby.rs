@@ -131,8 +131,8 @@ impl Lobby<'_> {
 
     /// Keeps newcomers out of the guest URLs that a removed member knows.
     #[doc(hidden)]
-    pub async fn retire_links(self, member: PeerId) -> Result<(), Ended> {
-        let receipt = self.0.call(move |cx| cx.member.retire_links(member, cx.now)).await?;
+    pub async fn retire_links(self, member: PeerId, is_repeated: bool) -> Result<(), Ended> {
+        let receipt = self.0.call(move |cx| cx.member.retire_links(member, is_repeated, cx.now)).await?;
         self.0.settle(vec![receipt]).await.map(drop)
     }
 

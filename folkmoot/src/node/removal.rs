@@ -1,13 +1,12 @@
 //! Removing members from the group, and letting them back in.
 
-use std::collections::BTreeSet;
-
 use group::{AllowError, Ended, LeaderError, Name, RemoveError};
-use member::{Member, Removable};
+use member::Removable;
 use overlay::PeerId;
 
 use super::Node;
 use crate::driver::Caller;
+use crate::status::roll;
 
 impl Node {
     /// Removes a member for good: everybody ends its links, and refuses its id from now on. If nobody has the name,
@@ -25,16 +24,20 @@ impl Node {
             .map_err(LeaderError::from)?
     }
 
-    /// Lets a removed peer join again.
+    /// Lets a removed peer join again, or a laptop that the removal of another has shut out.
     ///
     /// # Errors
     ///
-    /// The peer is not barred, no leader answered within 5 s, or this member has left.
+    /// The peer is not kept out, no leader answered within 5 s, or this member has left.
     pub async fn allow(&self, peer: PeerId) -> Result<(), AllowError> {
-        self.ask_group(Caller::Allowed, move |group, id, now| group.allow(id, peer, now))
-            .await
-            .map_err(LeaderError::from)??;
+        // A laptop that a remover did not know has no ban, and lacks only its place on the roll.
+        let is_known = self.call(move |cx| roll::known_members(cx.member).contains(&peer)).await;
+        if !(is_known.map_err(LeaderError::from)? && self.mesh.is_off_roll(peer)) {
+            let asked = self.ask_group(Caller::Allowed, move |group, id, now| group.allow(id, peer, now));
+            asked.await.map_err(LeaderError::from)??;
+        }
         self.mesh.add_to_roll(peer);
+        self.mesh.settle_roll().await;
         Ok(())
     }
 }
@@ -70,10 +73,28 @@ impl Removals<'_> {
 
     /// Makes the earlier invitations of a group of laptops admit nobody new, because a removed member has them. Returns
     /// the laptops that have not heard of that, or `None` if the invitations go on working.
-    pub async fn end_invitations(self, removed: PeerId) -> Result<Option<Vec<Name>>, Ended> {
-        let Some(laptops) = self.node.call(move |cx| known_laptops(cx.member, removed)).await? else { return Ok(None) };
-        let Some(unaware) = self.node.mesh.remove_from_roll(removed, laptops).await else { return Ok(None) };
-        Ok(Some(self.node.call(move |cx| names_of_staying(cx.member, unaware)).await?))
+    ///
+    /// A removal that `is_repeated` spares the invitations that were made since the first one.
+    pub async fn end_invitations(self, removed: PeerId, is_repeated: bool) -> Result<Option<Vec<Name>>, Ended> {
+        let Node { mesh, .. } = self.node;
+        if !self.node.call(move |cx| cx.member.group().voter_view().has_only_laptops(removed)).await? {
+            return Ok(None);
+        }
+        let is_done = is_repeated && mesh.is_off_roll(removed);
+        let known = self.node.call(|cx| roll::known_members(cx.member)).await?;
+        if !(is_done || mesh.remove_from_roll(removed, known)) {
+            return Ok(None);
+        }
+        let Some(mut unaware) = mesh.settle_roll().await else { return Ok(None) };
+        let mut names: Vec<Name> = self
+            .node
+            .call(move |cx| {
+                unaware.retain(|peer| !cx.member.group().register().is_barred(*peer));
+                unaware.into_iter().map(|peer| roll::name_of(peer, cx.member)).collect()
+            })
+            .await?;
+        names.sort();
+        Ok(Some(names))
     }
 
     /// Removes the member with this id, whoever has its name now.
@@ -81,23 +102,4 @@ impl Removals<'_> {
         let asked = self.node.ask_group(Caller::Removed, move |group, id, now| group.remove_peer(id, peer, name, now));
         asked.await.map_err(LeaderError::from)?
     }
-}
-
-/// Returns the identities for a first roll, or `None` if the group cannot have one.
-fn known_laptops(member: &Member, removed: PeerId) -> Option<BTreeSet<PeerId>> {
-    let mut laptops = member.group().voter_view().laptops(removed)?;
-    // The group remembers only the last holder of a name, but one person may have two laptops under theirs.
-    laptops.extend(member.chat().directory().members_with_disks().into_iter().map(|(peer, _)| peer));
-    laptops.retain(|peer| *peer != removed && !member.group().register().is_barred(*peer));
-    Some(laptops)
-}
-
-/// Returns the names of those peers that are not removed, in order.
-fn names_of_staying(member: &Member, peers: Vec<PeerId>) -> Vec<Name> {
-    let mut names = Vec::new();
-    for peer in peers.into_iter().filter(|peer| !member.group().register().is_barred(*peer)) {
-        names.push(member.chat().directory().last_name(peer).unwrap_or_else(|| member.group().name_of(peer)));
-    }
-    names.sort();
-    names
 }

@@ -155,6 +155,8 @@ pub enum FindingKind {
     LostFiles,
     /// Every member understands a higher level than the group has.
     OutdatedLevel,
+    /// A removal among laptops has shut out members that the remover did not know.
+    UnconfirmedMembers,
 }
 
 impl Finding {
@@ -237,6 +239,7 @@ impl Finding {
             | FindingKind::LeftBehind
             | FindingKind::SecondGroup
             | FindingKind::ForeignMembers
+            | FindingKind::UnconfirmedMembers
             | FindingKind::NearLimit => true,
             FindingKind::MtuBlackHole | FindingKind::TimeoutTooShort => self.members.contains(me),
             FindingKind::AddressLost | FindingKind::Undialable | FindingKind::Barred => {

@@ -17,6 +17,7 @@ pub(crate) mod locks;
 pub(crate) mod outage;
 pub(crate) mod overview;
 pub(crate) mod reports;
+pub(crate) mod roll;
 pub(crate) mod setup;
 pub(crate) mod voters;
 pub(crate) mod work;

@@ -121,20 +121,21 @@ impl VoterView<'_> {
         self.group.engine.gate.is_laptop && self.group.charter().is_none()
     }
 
-    /// Returns the known members of a group of laptops at level 4, including absent and removed ones. Returns `None` for
-    /// any other group, or if a member in reach is no laptop. The one that is being `removed` may be anything.
-    pub fn laptops(self, removed: PeerId) -> Option<BTreeSet<PeerId>> {
+    /// Returns true for a group of laptops at level 4 in which every member in reach is a laptop. The one that is being
+    /// `removed` may be anything, except this member.
+    pub fn has_only_laptops(self, removed: PeerId) -> bool {
         let Self { group } = self;
         let me = group.me().id;
-        let present: Vec<PeerId> =
-            group.roster().map(|member| member.rank.peer).filter(|peer| *peer != removed).collect();
-        let is_server =
-            |peer: &PeerId| *peer != me && group.has_hello_of(*peer) && !group.engine.layers.observers.contains(*peer);
-        if !self.is_among_laptops() || group.level() < Level::FOUR || removed == me || present.iter().any(is_server) {
-            return None;
-        }
-        let known = present.into_iter().chain(group.register().holders()).chain(group.history().log().voters());
-        Some(known.chain([me]).collect())
+        let is_server = |peer| peer != me && group.has_hello_of(peer) && !group.engine.layers.observers.contains(peer);
+        let has_server = group.roster().any(|member| member.rank.peer != removed && is_server(member.rank.peer));
+        self.is_among_laptops() && group.level() >= Level::FOUR && removed != me && !has_server
+    }
+
+    /// Returns the members that are here, the voters, and the last holder of each name. Some may have been removed.
+    pub fn known_members(self) -> BTreeSet<PeerId> {
+        let Self { group } = self;
+        let present = group.roster().map(|member| member.rank.peer).chain([group.me().id]);
+        present.chain(group.register().holders()).chain(group.history().log().voters()).collect()
     }
 
     /// Returns true for the member of `folkmoot open` in a group with fixed voters, unless it is one of those voters.

@@ -77,8 +77,8 @@ impl Member {
     }
 
     /// Keeps newcomers out of the guest URLs that a removed member knows.
-    pub fn retire_links(&mut self, member: PeerId, now: Now) -> Receipt {
-        self.chat_mut().retire_links_of_member(member, now.instant)
+    pub fn retire_links(&mut self, member: PeerId, is_repeated: bool, now: Now) -> Receipt {
+        self.chat_mut().retire_links_of_member(member, is_repeated, now.instant)
     }
 
     /// Closes the guest URL to newcomers under a random number, or opens it with `None`.

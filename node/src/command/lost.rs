@@ -18,6 +18,7 @@ pub(super) async fn remove(node: &Node, given: &str) -> Outcome {
     let id = lost.id;
     let last_copies = node.lost_files().last_copies(Some(id)).await?;
     let is_server = node.voters().is_server(id).await?;
+    let is_repeated = node.status().await?.barred.iter().any(|barred| barred.id == id);
     let watch = LevelWatch::begin(node).await?;
     let verdict = node.voters().remove_lost(lost).await?;
     if let Err(refusal) = &verdict
@@ -25,8 +26,8 @@ pub(super) async fn remove(node: &Node, given: &str) -> Outcome {
     {
         return Err(explain(refusal.clone(), |why| why));
     }
-    let (url, level) = removal::retire_guest_url(node, id, is_server, watch).await?;
-    let unreached = node.removals().end_invitations(id).await?;
+    let (url, level) = removal::retire_guest_url(node, id, is_server, is_repeated, watch).await?;
+    let unreached = node.removals().end_invitations(id, is_repeated).await?;
     let (hooks, mut aftermath) = removal::ways_back(node, &url, unreached.as_deref()).await?;
     let mut warnings = Vec::from_iter(removal::files_taken(last_copies));
     if unreached.is_some() {

@@ -94,8 +94,9 @@ pub(super) async fn remove(node: &Node, given: String, with_files: bool) -> Outc
     if is_here && status.quorum {
         until_vote_ends(node, removed).await?;
     }
-    let (url, level) = retire_guest_url(node, removed, is_server, watch).await?;
-    let unreached = node.removals().end_invitations(removed).await?;
+    let is_repeated = status.barred.iter().any(|barred| barred.id == removed);
+    let (url, level) = retire_guest_url(node, removed, is_server, is_repeated, watch).await?;
+    let unreached = node.removals().end_invitations(removed, is_repeated).await?;
     let (hooks, mut notice) = ways_back(node, &url, unreached.as_deref()).await?;
     let mut warnings = Vec::from_iter(files_taken(last_copies));
     warnings.extend(unaware_voters(node, &name).await?);
@@ -114,12 +115,13 @@ pub(super) async fn retire_guest_url(
     node: &Node,
     removed: PeerId,
     is_server: bool,
+    is_repeated: bool,
     watch: LevelWatch,
 ) -> Result<(GuestUrl, LevelNotice), Ended> {
     if is_server {
         return Ok((kept_guest_url(node), watch.end(TakenBack::Access, node).await?));
     }
-    node.lobby().retire_links(removed).await?;
+    node.lobby().retire_links(removed, is_repeated).await?;
     guest_url_after_removal(watch, node).await
 }
 

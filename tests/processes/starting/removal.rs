@@ -56,6 +56,9 @@ fn earlier_invitations_admit_nobody_new_and_everybody_else_stays() {
     eventually("eve is linked to all", || mesh.peer("eve").links() == 3);
     let people = eve.run("person list").stdout.concat();
     assert!(people.contains("gus") && !people.contains("lapsed"), "{people}");
+    for user in [&ana, &ben, &dan, &eve] {
+        eventually("doctor is content", || user.run("doctor").code == 0);
+    }
 
     for name in ["eve", "dan", "ben", "ana"] {
         mesh.peer(name).leave();
@@ -130,6 +133,46 @@ fn who_gets_in_at_an_unaware_laptop_is_cut_off_and_reads_nothing_later_until_inv
     confirmed.leave();
     mesh.start(mal.open(mesh.launch("mal"))).say("back");
     mesh.peer("ana").hears("back");
+}
+
+#[test]
+fn a_member_whom_the_remover_did_not_know_is_named_on_both_sides_and_comes_back_with_allow() {
+    let [ana, ben, cy, eve] = [(); 4].map(|()| User::new());
+    let mut mesh = Cluster::empty();
+    let invitation = crew(&mut mesh, &ana, &[("ben", &ben), ("cy", &cy)]);
+    mesh.peer("cy").leave();
+    mesh.peer("ana").leave();
+    let id = mesh.start(invited(&eve, mesh.launch("eve").leader(mesh.peer("ben").address()), &invitation)).id();
+    mesh.peer("ben").meets("eve");
+    mesh.peer("eve").leave();
+    mesh.peer("ben").leave();
+    mesh.start(ana.open(mesh.launch("ana"))).ready();
+    remove(mesh.peer("ana"), "cy");
+    mesh.peer("ana").say("after");
+
+    mesh.start(ben.open(mesh.launch("ben"))).hears("after");
+    mesh.start(eve.open(mesh.launch("eve"))).ready();
+    for (name, user) in [("ben", &ben), ("eve", &eve)] {
+        mesh.peer(name).process().complaint("the remedy", |line| line.contains(&id) && line.contains("folkmoot allow"));
+        assert_says(&user.run("doctor --json"), 1, "unconfirmed_members");
+    }
+    assert_eq!(ben.run(&format!("allow {id}")).code, 0);
+    mesh.peer("eve").hears("after");
+    for user in [&ana, &ben, &eve] {
+        eventually("doctor is content", || user.run("doctor").code == 0);
+    }
+}
+
+#[test]
+fn a_repeated_removal_spares_the_new_invitation_and_the_new_guest_url() {
+    let [ana, cy, dan] = [(); 3].map(|()| User::new());
+    let mut mesh = Cluster::empty();
+    crew(&mut mesh, &ana, &[("cy", &cy)]);
+    let first = remove(mesh.peer("ana"), "cy");
+    let invitation = ana.run("invite").stdout.concat();
+    let again = mesh.peer("ana").ask(json!({"do": "remove", "name": "cy", "lost": true}));
+    assert_eq!(again.text("link"), first.text("link"));
+    mesh.start(invited(&dan, mesh.launch("dan"), &invitation)).hears("hello");
 }
 
 #[test]

@@ -57,6 +57,7 @@ impl FindingKind {
             Self::LapsedAccounts => people::LAPSED_ACCOUNTS,
             Self::DuplicateAccounts => people::DUPLICATE_ACCOUNTS,
             Self::UnconfirmedAccounts => people::UNCONFIRMED_ACCOUNTS,
+            Self::UnconfirmedMembers => people::UNCONFIRMED_MEMBERS,
             Self::UnknownCallee => people::UNKNOWN_CALLEE,
             Self::NoPager => people::NO_PAGER,
             Self::SolePager => people::SOLE_PAGER,
@@ -211,6 +212,9 @@ mod people {
     pub(super) const UNCONFIRMED_ACCOUNTS: &str = "\
         to keep them signed in, run `folkmoot web close` and `folkmoot person confirm --all` before `folkmoot secret \
         drop`";
+    pub(super) const UNCONFIRMED_MEMBERS: &str = "\
+        it could be the removed person under another name, so ask its owner whether that is their id; then run \
+        `folkmoot allow ID`, or else `folkmoot remove ID`";
     pub(super) const UNKNOWN_CALLEE: &str =
         "correct the name where it is configured, or run `folkmoot person add NAME`";
     pub(super) const NO_PAGER: &str =
