@@ -1,7 +1,7 @@
 //! Reading the history at a member that has the latest messages, and is still fetching the earlier ones.
 
 use mesh_tests::places::{eventually, place_of};
-use mesh_tests::{Cluster, Outcome, Peer, Process, ThinLink};
+use mesh_tests::{Cluster, Outcome, PATIENCE, Peer, Process, ThinLink};
 use serde_json::{Value, json};
 
 use crate::fronts::screen::Screen;
@@ -63,7 +63,8 @@ fn an_export_waits_for_the_missing_messages() {
     }
     link.widen();
 
-    assert_eq!([whole.exit_code(), recent.exit_code()], [0, 0]);
+    // The whole backlog must cross the link and then be printed, which takes seconds even on a quiet machine.
+    assert_eq!([&whole, &recent].map(|export| export.exit_code_within(3 * PATIENCE)), [0, 0]);
     assert_eq!((whole.stdout().len(), whole.stderr()), (ThinLink::BACKLOG + 1, Vec::new()));
     assert!(recent.stdout().concat().contains(NEEDLE) && recent.stderr().is_empty(), "{:?}", recent.stderr());
 }
