@@ -63,6 +63,28 @@ fn laptops_that_swap_addresses_meet_again_without_multicast() {
     crew.until_history_is(&["swapped"]);
 }
 
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
+fn after_a_removal_a_newcomer_and_a_laptop_that_was_closed_find_each_other() {
+    let Some(mut crew) = Crew::of(&NAMES) else { return };
+    crew.mesh.peer("ben").leave();
+    crew.mesh.peer("cy").leave();
+    assert!(crew.mesh.peer("ana").ask(json!({"do": "remove", "name": "cy"})).is("reply"));
+    crew.mesh.peer("ana").say("after");
+    let invitation = crew.mesh.peer("ana").ask(json!({"do": "invite"})).text("invitation");
+
+    // Dan uses the host that Cy had. He joins with the new secret, and Ben has only the old one.
+    let dan = User::new();
+    let launch = crew.mesh.launch("dan").opening_in(dan.home()).inside(crew.network.namespace("cy"));
+    crew.mesh.start(launch.clone().with("--invite-file", dan.receive(&invitation))).hears("after");
+    crew.mesh.peer("ana").leave();
+    crew.mesh.peer("dan").leave();
+    crew.network.renumber("ben", "10.77.0.12");
+    crew.network.renumber("cy", "10.77.0.13");
+    crew.mesh.start(launch).ready();
+    crew.open("ben").wait_within(PATIENCE * 4, "what he has missed", |event| event["text"] == "after");
+}
+
 struct Crew {
     mesh: Cluster,
     network: Network,
