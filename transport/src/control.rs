@@ -160,7 +160,8 @@ mod tests {
             (Control::Links(Links { message, certificates }), format!("00000005{hex}0000000000000001{proof}"))
         });
         let roll = overlay::encode(&([1_u8; 32], vec![[2_u8; 32]], [3_u8; 32], vec![by])).unwrap();
-        let (roll, one) = (overlay::decode(&roll).unwrap(), "0000000000000001");
+        let roll = overlay::decode(&roll).unwrap();
+        let one = "0000000000000001";
         let golden = [
             (Control::Hello(hello()), format!("00000000{proof}{peer}00{accepts}")),
             (Control::Hello(Hello { expected: Some(by), ..hello() }), format!("00000000{proof}{peer}01{id}{accepts}")),

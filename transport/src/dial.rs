@@ -138,7 +138,10 @@ async fn introduce(shared: &Shared, stream: TcpStream, expected: Option<PeerId>)
     let secrets = lock(&shared.door).secrets().clone();
     let proofs = lock(&shared.door).keys().for_dialling();
     let mut greeted = handshake::introduce(stream, &shared.local, &proofs[0], &secrets, expected).await;
-    if let (Err((DialError::NotLetIn, _)), Some(proof), Some(to)) = (&greeted, proofs.get(1), to) {
+    if matches!(greeted, Err((DialError::NotLetIn, _)))
+        && let Some(proof) = proofs.get(1)
+        && let Some(to) = to
+    {
         let stream = runtime::connect(to).await.map_err(|error| (connect_error(error), None))?;
         runtime::prepare(&stream);
         greeted = handshake::introduce(stream, &shared.local, proof, &secrets, expected).await;

@@ -56,7 +56,9 @@ impl Keys {
 
     /// Returns all secrets that admit somebody. One may come twice.
     pub(crate) fn all(&self) -> impl Iterator<Item = &Secret> {
-        self.open.iter().chain(self.own.iter().filter(|_| self.kept.is_some()))
+        // Without a roll, the two lists are the same.
+        let for_those_on_roll = if self.kept.is_some() { Some(&self.own) } else { None };
+        self.open.iter().chain(for_those_on_roll.into_iter().flatten())
     }
 
     /// Returns the secrets to try in a dial. A member that has missed a removal knows only the second.

@@ -118,7 +118,7 @@ impl World {
                 }
             }
             (Some(browser), roll) => {
-                let borrowed = Some(browser).filter(|_| roll >= 22);
+                let borrowed = if roll >= 22 { Some(browser) } else { None };
                 chat.sign_out(shown, borrowed, now()).expect("the token is admitted");
                 self.note(member, Deed::SignedOut(shown));
                 if borrowed.is_some() {

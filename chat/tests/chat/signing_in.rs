@@ -113,7 +113,8 @@ pub(super) fn churn(member: &mut Stored, phone: Token, numbers: std::ops::Range<
     for number in numbers {
         let (link, _) = member.chat.device_link(phone, now()).expect("the phone stays signed in");
         let laptop = sign_in(member, link, number, LAPTOP);
-        member.chat.sign_out(laptop, Some(LAPTOP).filter(|_| number % 2 == 0), now()).expect("it is signed in");
+        let borrowed = if number % 2 == 0 { Some(LAPTOP) } else { None };
+        member.chat.sign_out(laptop, borrowed, now()).expect("it is signed in");
     }
 }
 

@@ -160,7 +160,9 @@ impl Server {
         let ticket = head.uri.query().unwrap_or_default();
         let mut keys = self.move_keys.borrow_mut();
         let mut key = keys.get(ticket, &self.node.access().secrets(), clock::now());
-        key = key.filter(|_| moves::is_for(ticket, guest.person));
+        if !moves::is_for(ticket, guest.person) {
+            key = None;
+        }
         if head.method == Method::DELETE
             && let Some(used) = key.take()
         {

@@ -40,8 +40,9 @@ impl Signing {
     }
 
     async fn run(self, pass: &Pass, node: &Node) -> Result<Value, CommandError> {
-        let (Caller::Guest(_), Some(token)) = (&pass.caller, pass.token) else {
-            return Err(CommandError::Invalid(NO_DEVICES.into()));
+        let token = match pass.token {
+            Some(token) if matches!(pass.caller, Caller::Guest(_)) => token,
+            _ => return Err(CommandError::Invalid(NO_DEVICES.into())),
         };
         let mut reply = match self {
             Self::Device {} => {
