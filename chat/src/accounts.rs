@@ -41,6 +41,9 @@ pub enum AccountError {
     /// A member has that name, or somebody who is here.
     #[error("the name {0} is in use: choose another, or if a guest has it, run `person remove {0}` first")]
     Taken(Name),
+    /// The second name is somebody else's, and the first could be mistaken for it.
+    #[error("the name {0} looks like that of {1}, although its letters differ: choose another")]
+    LookAlike(Name, Name),
     /// The name calls everyone, or looks like a hook's.
     #[error("the name {0} means everyone or a hook: choose another")]
     Special(Name),

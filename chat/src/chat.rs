@@ -7,6 +7,7 @@ mod erasure;
 mod hooks;
 mod inspect;
 pub(crate) mod links;
+mod look_alikes;
 mod names;
 mod sending;
 mod signing_in;

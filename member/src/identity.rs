@@ -55,9 +55,10 @@ pub(crate) fn is_refused(user: PeerId, name: &Name, chat: &Chat, group: &Group) 
     // decides. `Role::Member` means a member with a data directory.
     let is_owned =
         || present_role(name.as_str(), chat) == Some(Role::Member) || absent_owner(name, chat, group).is_some();
-    // Those two rules bind guests only, but no user at all may pass for a webhook. The names under which webhooks post
+    let is_imitation = || chat.look_alike(name, Some(Person::of(user))).is_some();
+    // Those three rules bind guests only, but no user at all may pass for a webhook. The names under which webhooks post
     // end in a special mark.
-    Hook::is_author(name) || (chat.is_guest(Person::of(user)) && (is_special() || is_owned()))
+    Hook::is_author(name) || (chat.is_guest(Person::of(user)) && (is_special() || is_owned() || is_imitation()))
 }
 
 /// Returns whom a name or an id means in a removal. A name means its present holder, or else its absent owner, or else

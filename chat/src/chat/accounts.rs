@@ -177,6 +177,8 @@ impl Chat {
                 Some(account) => AccountError::TakenAsNick(name.clone(), account.name.clone()),
                 None => AccountError::Taken(name.clone()),
             })
+        } else if let Some(other) = self.look_alike(name, None) {
+            Err(AccountError::LookAlike(name.clone(), other))
         } else if guests.accounts().count() >= MAX_ACCOUNTS {
             Err(AccountError::TooMany)
         } else {

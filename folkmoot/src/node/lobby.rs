@@ -148,6 +148,15 @@ impl Lobby<'_> {
         self.0.call(|cx| cx.member.deliveries().record_keepers()).await
     }
 
+    /// Returns the name of somebody other than `asker` for which this one could be mistaken.
+    ///
+    /// # Errors
+    ///
+    /// The member has left.
+    pub async fn look_alike(self, name: Name, asker: Option<Person>) -> Result<Option<Name>, Ended> {
+        self.0.call(move |cx| cx.member.chat().look_alike(&name, asker)).await
+    }
+
     /// Returns the reachable members that serve a page, each with its URL.
     #[doc(hidden)]
     pub async fn pages(self) -> Result<Vec<(PeerId, String)>, Ended> {

@@ -376,6 +376,9 @@ impl Commands {
             let is_reserved = self.node.lobby().guests().reserved(given).is_some_and(|it| Some(it.person()) != known);
             return Err(if is_reserved { CommandError::Reserved(name) } else { in_use });
         }
+        if let Some(other) = self.node.lobby().look_alike(name.clone(), known).await? {
+            return Err(AccountError::LookAlike(name, other).into());
+        }
         let token = match caller {
             Caller::Newcomer(link) => {
                 self.local_guests.check_room()?;
