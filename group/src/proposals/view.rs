@@ -1,7 +1,8 @@
 //! A proposal as the application sees it.
 
 use history::MessageId;
-use serde::Serialize;
+use overlay::PeerId;
+use serde::{Serialize, Serializer};
 
 use super::{Change, Decided, Open, Outcome, Proposals, Voting};
 use crate::name::Name;
@@ -25,6 +26,12 @@ pub struct Proposal {
     pub consents: Vec<Name>,
     /// The members that have not voted. The list is empty until the leader has noted the electors.
     pub waiting: Vec<Name>,
+    /// The ids of those in `consents` while the votes are counted. Their names are from the start, and may have changed.
+    #[serde(serialize_with = "display_each")]
+    pub consent_ids: Vec<PeerId>,
+    /// The same for those in `waiting`.
+    #[serde(serialize_with = "display_each")]
+    pub waiting_ids: Vec<PeerId>,
     /// The reason why the proposal was rejected or failed; `None` otherwise.
     pub reason: Option<String>,
     /// The former decision, if it no longer holds because the log gave up its history for another. Only events have it.
@@ -84,6 +91,8 @@ impl Open {
             state: ProposalState::Open,
             consents,
             waiting,
+            consent_ids: self.elector_ids(true),
+            waiting_ids: self.elector_ids(false),
             reason: None,
             was: None,
         }
@@ -92,6 +101,12 @@ impl Open {
     /// Returns true if the leader has noted the electors.
     pub(crate) fn is_put(&self) -> bool {
         matches!(self.voting, Voting::Electors(_))
+    }
+
+    /// Returns the electors who consent, or else those who have not voted.
+    fn elector_ids(&self, consents: bool) -> Vec<PeerId> {
+        let Voting::Electors(electors) = &self.voting else { return Vec::new() };
+        electors.iter().filter(|elector| elector.consents == consents).map(|elector| elector.peer).collect()
     }
 }
 
@@ -121,8 +136,14 @@ impl Decided {
             state,
             consents: self.consents.clone(),
             waiting: self.waiting.clone(),
+            consent_ids: Vec::new(),
+            waiting_ids: Vec::new(),
             reason,
             was: None,
         }
     }
+}
+
+fn display_each<S: Serializer>(ids: &[PeerId], serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_seq(ids.iter().map(PeerId::to_string))
 }

@@ -171,6 +171,8 @@ mod tests {
             state,
             consents: names(consents),
             waiting: names(waiting),
+            consent_ids: Vec::new(),
+            waiting_ids: Vec::new(),
             reason: None,
             was: None,
         }

@@ -183,12 +183,15 @@ fn a_proposal_has_the_fields_of_the_interface() {
         state: ProposalState::Failed,
         consents: vec![name("ann")],
         waiting: vec![name("bob")],
+        consent_ids: vec![id()],
+        waiting_ids: Vec::new(),
         reason: Some("the number of members has changed: dave left".into()),
         was: Some(ProposalState::Accepted),
     };
     let fields = json!({
         "id": format!("{ID}:7"), "number": 3, "from": "ann", "text": "tea?", "state": "failed", "consents": ["ann"],
         "waiting": ["bob"], "reason": "the number of members has changed: dave left", "was": "accepted",
+        "consent_ids": [ID], "waiting_ids": [],
     });
     is(&Event::Proposal(proposal.into()), "proposal", fields);
 }

@@ -102,6 +102,8 @@ mod tests {
             state,
             consents: names(consents),
             waiting: names(waiting),
+            consent_ids: Vec::new(),
+            waiting_ids: Vec::new(),
             reason: reason.map(ToOwned::to_owned),
             was: None,
         }
