@@ -224,6 +224,17 @@ impl Archive<'_> {
         Ok(Some(post))
     }
 
+    /// Does the same, but gives no final answer about a message that the member may still be fetching.
+    #[doc(hidden)]
+    pub async fn find_if_current(self, id: MessageId) -> Result<Option<Post>, HistoryError> {
+        // This is asked first, because the message may arrive between the search and the question.
+        let was_catching_up = self.is_catching_up().await;
+        match self.find(id).await? {
+            None if was_catching_up => Err(still_catching_up()),
+            found => Ok(found),
+        }
+    }
+
     /// Does the same for the message at an index, which people go on using after an edit.
     ///
     /// # Errors

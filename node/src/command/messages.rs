@@ -105,6 +105,6 @@ pub(super) async fn search(node: &Node, room: Option<&str>, query: Query) -> Out
 }
 
 pub(super) async fn find(node: &Node, id: MessageId) -> Outcome {
-    let post = node.archive().find(id).await?.ok_or(PostError::Unknown(id))?;
+    let post = node.archive().find_if_current(id).await?.ok_or(PostError::Unknown(id))?;
     Ok(Reply::History { posts: Posts::new(vec![post], false), first: None })
 }
