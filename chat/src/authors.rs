@@ -1,6 +1,6 @@
 //! The authors in the history, whom this member may never have met. Nothing here is stored: the history has it all.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use group::Message;
 use history::Author;
@@ -18,16 +18,12 @@ pub struct StoredAuthor {
     pub message: Message,
     /// True if a user wrote it rather than a member.
     pub is_user: bool,
-    /// True if it has a [key](crate::MessageKey).
-    pub has_key: bool,
 }
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Authors {
     /// Each author with the name and the time of their latest message.
     latest: BTreeMap<PeerId, Known>,
-    /// Those of them who have given a message a key.
-    with_keys: BTreeSet<PeerId>,
 }
 
 impl Authors {
@@ -54,19 +50,8 @@ impl Authors {
                 self.iter().min_by_key(|known| (known.role == Role::Member, known.seen)).map(|it| it.id)
         {
             self.latest.remove(&first);
-            self.with_keys.remove(&first);
         }
         self.latest.contains_key(&id)
-    }
-
-    pub(crate) fn note_key(&mut self, author: PeerId) {
-        if self.latest.contains_key(&author) {
-            self.with_keys.insert(author);
-        }
-    }
-
-    pub(crate) fn uses_keys(&self, author: PeerId) -> bool {
-        self.with_keys.contains(&author)
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = &Known> {

@@ -31,7 +31,7 @@ use crate::facts::{Change, Facts};
 use crate::feed::{Feed, Verdict};
 use crate::id::{FileId, Person};
 use crate::inbox::{Awaits, Inbox};
-use crate::mailbox::Mailbox;
+use crate::mailbox::{Letter, Mailbox};
 use crate::message::{Message, TAG_CHAT};
 use crate::people::{Known, People, Role};
 use crate::record::Record;
@@ -99,6 +99,9 @@ impl Chat {
                 Record::LATER => decode(&key).map(|fact| _ = chat.facts.learn_later(&fact, done, now)),
                 Record::PERSON => decode(&value).map(|known| chat.actions.store(chat.people.restore(key, known))),
                 Record::KEPT => decode(&value).map(|letter| chat.mailbox.add(letter, now)),
+                Record::KEPT_FOR_VISIT => {
+                    decode(&value).map(|letter| chat.mailbox.add(Letter { is_for_one_visit: true, ..letter }, now))
+                }
                 Record::UNSEEN => decode(&value).map(|unseen| chat.inbox.restore(unseen, Awaits::AnyReader, now)),
                 Record::UNREAD => decode(&value).map(|unseen| chat.inbox.restore(unseen, Awaits::Person, now)),
                 Record::SENT => decode(&[key, value].concat()).map(|(print, first)| chat.repeats.restore(print, first)),
@@ -203,7 +206,11 @@ impl Chat {
                 self.handle_private(private, self.me);
                 Vec::new()
             }
-            Event::Left { id, reason, .. } => self.people.handle_left(*id, *reason == LeftReason::Left, now.wall),
+            Event::Left { id, reason, .. } => {
+                // A message may have waited only for this visit.
+                self.has_mail = true;
+                self.people.handle_left(*id, *reason == LeftReason::Left, now.wall)
+            }
             _ => Vec::new(),
         };
         self.actions.store(records);

@@ -7,8 +7,8 @@ use overlay::PeerId;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-/// The serial in the [id](Person::user_id) of a user who is not a guest. Guests get lower ones, so the history can tell
-/// the two apart once a guest's record is gone. Before 0.1.4, all serials were random.
+/// The serial in the [id](Person::user_id) of a user who is not a guest. Guests get lower ones, by which a member
+/// of version 0.1.6 tells the two apart in its history.
 pub const CLIENT_SERIAL: u16 = 0xfff;
 
 /// A text that is not an identifier.
@@ -82,12 +82,6 @@ impl Person {
         let [g, h] = serial.to_be_bytes();
         group::user_id(home, u64::from_be_bytes([a, b, c, d, e, f, g, h]))
     }
-}
-
-/// Returns true if a user's id has the [`CLIENT_SERIAL`].
-pub(crate) fn is_client_id(user: PeerId) -> bool {
-    let (_, _, version_and_serial, _) = user.uuid().as_fields();
-    version_and_serial & CLIENT_SERIAL == CLIENT_SERIAL
 }
 
 impl Token {

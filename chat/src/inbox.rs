@@ -69,6 +69,15 @@ impl Unseen {
     }
 }
 
+/// A message that has left the inbox, because its reader has seen it.
+#[derive(Clone, Debug)]
+pub struct Seen {
+    /// The message.
+    pub private: Private,
+    /// True if a terminal had kept it for a person. A key press is only a guess that they have read it.
+    pub was_for_person: bool,
+}
+
 /// The private messages to one member that its reader has yet to see.
 #[derive(Clone, Debug, Default)]
 pub struct Inbox {
@@ -76,6 +85,8 @@ pub struct Inbox {
     due: Option<Instant>,
     /// The latest messages, each with its reader and its author.
     latest: VecDeque<(MessageId, Person, PeerId)>,
+    /// The messages that were seen since the last poll.
+    seen: VecDeque<Seen>,
 }
 
 impl Inbox {
@@ -123,7 +134,13 @@ impl Inbox {
     /// Forgets a message that its reader has seen. Returns the deletion of its record.
     pub(crate) fn remove(&mut self, id: MessageId) -> Option<Record> {
         let at = self.messages.iter().position(|unseen| unseen.id == id)?;
-        Some(self.messages.remove(at).deletion())
+        let unseen = self.messages.remove(at);
+        self.seen.push_back(Seen { private: unseen.private(), was_for_person: unseen.awaits == Awaits::Person });
+        Some(unseen.deletion())
+    }
+
+    pub(crate) fn poll_seen(&mut self) -> Option<Seen> {
+        self.seen.pop_front()
     }
 
     /// Forgets the messages that would be too old at the next look. Returns the deletions of their records.

@@ -94,6 +94,13 @@ pub enum KeepError {
     /// The recipient's account has ended with the guest URL, and is neither confirmed nor renewed.
     #[error("{0} cannot sign in until a member confirms the link or runs `person renew {0}`: nothing was sent")]
     Lapsed(Name),
+    /// The recipient is away, and is a gateway's client or a member without a data directory. Whoever takes their name
+    /// next may be somebody else.
+    #[error(
+        "{0} is away, and could not be told from a namesake on returning, so nothing was sent: a message waits only for \
+         a member with a data directory, or for somebody on the web page"
+    )]
+    NoLastingIdentity(Name),
     /// The recipient is a member that the group has removed.
     #[error("{0} was removed from the group: nothing was sent")]
     Removed(Name),
@@ -120,6 +127,10 @@ pub(crate) struct Letter {
     pub(crate) attempt: Attempt,
     #[serde(skip)]
     pub(crate) is_deposited: bool,
+    /// True if its recipient had no lasting identity when it was written, so that it waits only until they leave. On
+    /// disk, the kind of the record says this.
+    #[serde(skip)]
+    pub(crate) is_for_one_visit: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -135,11 +146,21 @@ pub(crate) struct Mailbox {
     letters: Vec<Letter>,
     outcomes: VecDeque<Kept>,
     due: Option<Instant>,
+    /// The deletions of the rows of messages that have stopped waiting.
+    deletions: Vec<Record>,
 }
 
 impl Letter {
     pub(crate) fn record(&self) -> Record {
-        Record::put(Record::KEPT, &self.id, self)
+        Record::put(self.kind(), &self.id, self)
+    }
+
+    /// Returns the recipient as they are now, if they are here.
+    pub(crate) fn recipient<'a>(&self, people: &'a People) -> Option<&'a Known> {
+        let recipient = people.here(&self.to);
+        // Versions up to 0.1.6 have stored messages that wait for a name, and have promised to deliver them.
+        let waits_for_name = !self.to.role.is_lasting() && !self.is_for_one_visit;
+        if recipient.is_none() && waits_for_name { people.here_by_name(&self.to) } else { recipient }
     }
 
     pub(crate) fn kept(&self, state: KeptState) -> Kept {
@@ -161,6 +182,10 @@ impl Letter {
 
     fn author(&self) -> Person {
         Person::of(self.from.0)
+    }
+
+    fn kind(&self) -> &'static str {
+        if self.is_for_one_visit { Record::KEPT_FOR_VISIT } else { Record::KEPT }
     }
 }
 
@@ -247,7 +272,7 @@ impl Mailbox {
         for letter in &mut self.letters {
             // A message is addressed by name, which two people may share for a moment when groups meet.
             let is_free = |to: &&Known| !busy.contains(&(letter.author(), to.id)) && !people.has_namesake(to);
-            let Some(to) = people.here(&letter.to).filter(is_free) else { continue };
+            let Some(to) = letter.recipient(people).filter(is_free) else { continue };
             busy.push((letter.author(), to.id));
             if letter.attempt == Attempt::Due {
                 letter.attempt = Attempt::UnderWay;
@@ -275,10 +300,14 @@ impl Mailbox {
     }
 
     /// Gives up the messages that have waited for as long as their recipients allow, and returns them.
-    pub(crate) fn expire(&mut self, lifetime: impl Fn(&Known) -> Duration, now: Timestamp) -> Vec<Kept> {
+    pub(crate) fn expire(&mut self, lifetime: impl Fn(&Letter) -> Duration, now: Timestamp) -> Vec<Kept> {
         let is_over =
-            |letter: &Letter| age(letter.sent_at, now) >= lifetime(&letter.to) && letter.attempt != Attempt::UnderWay;
+            |letter: &Letter| age(letter.sent_at, now) >= lifetime(letter) && letter.attempt != Attempt::UnderWay;
         self.end_all(KeptState::Expired, is_over)
+    }
+
+    pub(crate) fn take_deletions(&mut self) -> Vec<Record> {
+        std::mem::take(&mut self.deletions)
     }
 
     /// Returns true if it is time to look at the messages again.
@@ -305,7 +334,9 @@ impl Mailbox {
     }
 
     fn end(&mut self, at: usize, state: KeptState) -> Kept {
-        let kept = self.letters.remove(at).kept(state);
+        let letter = self.letters.remove(at);
+        self.deletions.push(Record::delete(letter.kind(), &letter.id));
+        let kept = letter.kept(state);
         self.outcomes.push_back(kept.clone());
         if self.outcomes.len() > MAX_OUTCOMES {
             // An author with many outcomes pushes out their own, not those of the others.

@@ -17,12 +17,19 @@ const MAX_AWAY: usize = 1024;
 pub enum Role {
     /// A member with a data directory, which returns under the same id.
     Member,
-    /// A member without one. Only its name is the same when it returns.
+    /// A member without one, which has another id at each start.
     Diskless,
     /// A guest, who returns as the same [`Person`].
     Guest,
-    /// Any other user, such as a gateway's client. Only the name is the same.
+    /// Any other user, such as a gateway's client, who has another id on each visit.
     User,
+}
+
+impl Role {
+    /// Returns true if somebody can be recognised on their return. A name is not enough, since anybody can take it.
+    pub fn is_lasting(self) -> bool {
+        matches!(self, Self::Member | Self::Guest)
+    }
 }
 
 /// Somebody who is or was in the chat.
@@ -46,14 +53,10 @@ pub(crate) struct People {
 }
 
 impl Known {
-    /// Returns true if `other` is this person, back again. Anybody with the guest URL can choose any name, so a guest
-    /// never counts as somebody else.
+    /// Returns true if `other` is this person, perhaps on another visit.
     pub(crate) fn is(&self, other: &Self) -> bool {
         match (self.role, other.role) {
             (Role::Guest, Role::Guest | Role::User) => Person::of(self.id) == Person::of(other.id),
-            (Role::Diskless, Role::Diskless | Role::Member) | (Role::User, Role::User) => {
-                self.id == other.id || self.name.key() == other.name.key()
-            }
             _ => self.id == other.id,
         }
     }
@@ -71,7 +74,8 @@ impl Known {
         changes
     }
 
-    /// Returns what stays the same when this person returns. The space keeps it apart from every name.
+    /// Returns the key under which this person is remembered. Those without a lasting identity share one for each name,
+    /// or every visit would add an entry. The space keeps the other keys apart from every name.
     pub(crate) fn key(&self) -> String {
         match self.role {
             Role::Member | Role::Guest => format!("person {}", Person::of(self.id)),
@@ -175,6 +179,13 @@ impl People {
     /// Returns a person as they are now, if they are here.
     pub(crate) fn here(&self, known: &Known) -> Option<&Known> {
         self.present.get(&known.id).or_else(|| self.present.values().find(|other| known.is(other)))
+    }
+
+    /// Returns whoever is here under somebody's name, and takes part in the same way.
+    pub(crate) fn here_by_name(&self, known: &Known) -> Option<&Known> {
+        let key = known.name.key();
+        let is_alike = |other: &Known| if known.is_member() { other.is_member() } else { other.role == Role::User };
+        self.present.values().find(|other| other.name.key() == key && is_alike(other))
     }
 
     pub(crate) fn has_namesake(&self, known: &Known) -> bool {

@@ -18,7 +18,7 @@ impl Record {
     pub const MESSAGE: &str = "message";
     /// Facts that version 0.1.1 does not know. They hold no token, and a backup has them too.
     pub const LATER: &str = "later";
-    /// The private messages of guests.
+    /// The private messages of guests and members.
     pub const PRIVATE: &str = "private";
     /// How far each guest has read, and what they have muted.
     pub const MARKS: &str = "marks";
@@ -39,6 +39,8 @@ impl Record {
     /// Facts about guests and their URL.
     pub(crate) const ACCESS: &str = "access";
     pub(crate) const KEPT: &str = "kept";
+    /// Messages that wait only while their recipient stays. Version 0.1.6 ignores these, and so gives none to a namesake.
+    pub(crate) const KEPT_FOR_VISIT: &str = "kept for visit";
     pub(crate) const PERSON: &str = "person";
     /// The fingerprints of private messages that were sent with keys.
     pub(crate) const SENT: &str = "sent";
@@ -67,7 +69,8 @@ impl Record {
     /// Returns true for the deletion or replacement of a private message, whose text should not stay behind in free space.
     pub fn erases_private_text(&self) -> bool {
         [Self::PRIVATE, Self::OWN_CALL].contains(&&*self.kind)
-            || self.value.is_none() && [Self::KEPT, Self::UNSEEN, Self::UNREAD].contains(&&*self.kind)
+            || self.value.is_none()
+                && [Self::KEPT, Self::KEPT_FOR_VISIT, Self::UNSEEN, Self::UNREAD].contains(&&*self.kind)
     }
 
     /// Returns a row with a key and a value, each of which must fit a message.

@@ -1,7 +1,7 @@
 //! How long private messages last, and how many fit.
 //!
-//! A message waits in its sender's *mailbox* until it is delivered. A member keeps its own in an *inbox*, and those of
-//! each guest in a *record*. All three take their rules from here.
+//! A message waits in its sender's *mailbox* until it is delivered. A member keeps its own in an *inbox* until
+//! they are seen, and several members share each person's *record*. All three take their rules from here.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use crate::limits::ratio;
 /// How long a message to an account or a member lasts if it is not read. That covers a long holiday.
 pub const UNREAD_LIFETIME: Duration = Duration::from_secs(90 * 24 * 3600);
 
-/// How long an account keeps a message after reading it, and how long any message to somebody else lasts.
+/// How long an account or a terminal keeps a message after reading it, and how long any message to somebody else lasts.
 pub const LIFETIME: Duration = Duration::from_secs(7 * 24 * 3600);
 
 /// The member's own messages that wait. No user can take this room.

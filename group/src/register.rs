@@ -212,7 +212,7 @@ impl Register {
     }
 
     /// Returns the last holder of each name.
-    pub(crate) fn holders(&self) -> impl Iterator<Item = PeerId> {
+    pub fn holders(&self) -> impl Iterator<Item = PeerId> {
         self.holders.values().map(|holder| holder.peer)
     }
 

@@ -2,8 +2,8 @@
 //!
 //! Events cover the latest and the unconfirmed messages. The older ones reach a newcomer's log without any event.
 
-use chat::{Annotation, Chat, StoredAuthor};
-use group::{Event, Group, Message, News, extension};
+use chat::{Chat, StoredAuthor};
+use group::{Event, Group, Message, News};
 use history::Lineage;
 use overlay::PeerId;
 
@@ -36,9 +36,6 @@ impl AuthorSearch {
             if let Some(message) = News::messages(batch).and_then(last_message) {
                 has_new_name |= chat.note_author(&message, || Some(author.is_user()));
             }
-            if author.is_user() && batch.bodies().any(has_key) {
-                chat.note_key(id);
-            }
         }
         has_new_name
     }
@@ -51,25 +48,14 @@ pub(crate) fn follow(news: &News, chat: &mut Chat, group: &Group) -> bool {
     }
     let Some(message) = last_message(news.clone()) else { return false };
     let is_by_user = || group.find_recent(message.id, usize::MAX).map(|(_, is_by_user)| is_by_user);
-    let has_new_name = chat.note_author(&message, is_by_user);
-    if chat.annotation(message.id).is_some_and(|annotation| annotation.key.is_some()) {
-        chat.note_key(message.from_id);
-    }
-    has_new_name
+    chat.note_author(&message, is_by_user)
 }
 
 /// Notes the authors whom a member has found on its disk.
 pub(crate) fn restore(authors: Vec<StoredAuthor>, chat: &mut Chat) {
     for author in authors {
         chat.note_author(&author.message, || Some(author.is_user));
-        if author.has_key {
-            chat.note_key(author.message.from_id);
-        }
     }
-}
-
-fn has_key(body: &[u8]) -> bool {
-    extension::annotation(body).and_then(|(tag, content)| Annotation::decode(tag, content)?.key).is_some()
 }
 
 fn last_message(news: News) -> Option<Message> {

@@ -152,6 +152,30 @@ impl ChatLayer {
         }
     }
 
+    /// Returns true if private messages to this member wait in the inbox until they are seen.
+    pub(crate) fn has_inbox(&self) -> bool {
+        matches!(self.reading, Reading::Later | Reading::AtTerminal)
+    }
+
+    /// Puts a private message that a keeper has held into the inbox, and shows it. Returns false if there is no room.
+    pub(crate) fn receive_from_keeper(
+        &mut self,
+        private: Private,
+        group: &Group,
+        outbox: &mut Outbox,
+        now: Now,
+    ) -> bool {
+        // The inbox has one quota for the messages that members send for themselves, and one for those of their users.
+        let is_from_user = matches!(self.chat.person(private.from_id), Some((_, Role::Guest | Role::User)));
+        let sender = if is_from_user { group.me().id } else { private.from_id };
+        let is_kept = self.keep(private.clone(), sender, outbox, now);
+        if is_kept {
+            self.chat.handle_private(&private, group.me().id);
+            outbox.push_back(Output::Group(group::Output::News(Event::Private(private).into())));
+        }
+        is_kept
+    }
+
     /// Turns everything that the chat wants done into outputs.
     pub(crate) fn drain_actions(&mut self, outbox: &mut Outbox) {
         if !Arc::ptr_eq(&self.rooms, self.chat.rooms()) {
@@ -225,12 +249,9 @@ impl ChatLayer {
         if self.chat.inbox().has_copy_of(&private) {
             return outbox.push_back(Output::Acknowledge(sender, id));
         }
-        let has_terminal = self.reading == Reading::AtTerminal;
-        let keep = if has_terminal { Chat::receive_for_person } else { Chat::receive };
-        let is_kept = keep(&mut self.chat, private.clone(), sender, now);
-        self.drain_actions(outbox);
+        let is_kept = self.keep(private.clone(), sender, outbox, now);
         // A full inbox hides nothing from somebody who is watching the terminal.
-        if is_kept || has_terminal {
+        if is_kept || self.reading == Reading::AtTerminal {
             self.show_once(private, sender, outbox);
         }
         if is_kept {
@@ -238,6 +259,17 @@ impl ChatLayer {
         } else {
             group.handle_handed(sender, id, false);
         }
+    }
+
+    /// Puts a message into the inbox, and has it stored. Returns false if there is no room.
+    fn keep(&mut self, private: Private, sender: PeerId, outbox: &mut Outbox, now: Now) -> bool {
+        let is_kept = if self.reading == Reading::AtTerminal {
+            self.chat.receive_for_person(private, sender, now)
+        } else {
+            self.chat.receive(private, sender, now)
+        };
+        self.drain_actions(outbox);
+        is_kept
     }
 
     fn show_once(&mut self, private: Private, sender: PeerId, outbox: &mut Outbox) {

@@ -62,6 +62,7 @@ mod machine;
 mod member;
 mod operations;
 mod output;
+mod own_mail;
 mod people;
 pub mod personal;
 mod presence;

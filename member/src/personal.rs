@@ -129,9 +129,15 @@ impl Entry {
         let is_repeat = self.id.session != other.id.session
             && self.sent_at == other.sent_at
             // A renewal changes the id of the author, and members hear of that at different times.
-&& (self.author() == other.author() || self.from == other.from)
+            && (self.author() == other.author() || self.from == other.from)
             && (self.text == other.text || self.is_tombstone() || other.is_tombstone());
         self.is_own == other.is_own && (self.id == other.id || is_repeat)
+    }
+
+    /// Makes this the tombstone of a message that nobody needs any longer.
+    pub(crate) fn consume(&mut self) {
+        self.state = EntryState::Read;
+        self.text = String::new();
     }
 
     /// Returns true once the text is deleted. The rest stays for a while, so that no older copy brings the message back.

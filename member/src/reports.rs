@@ -87,7 +87,7 @@ pub struct HostReport {
     pub log_base: Option<u64>,
     /// True if it deletes old entries on purpose.
     pub trims_log: bool,
-    /// True if it can keep the private messages of accounts.
+    /// True if it can keep the private messages of accounts. Only version 0.1.6 asks for this.
     pub is_keeper: bool,
     /// Present if it pages accounts.
     pub pager: Option<PagerOptions>,

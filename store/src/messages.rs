@@ -126,8 +126,7 @@ fn authors(connection: &Connection) -> columns::Result<Vec<StoredAuthor>> {
             let entry = columns::entry(entry)?;
             let is_user = is_by_user(&entry);
             let Some(message) = entry.line else { continue };
-            let has_key = annotations(connection, vec![message.id])?.values().any(|it| it.key.is_some());
-            authors.push(StoredAuthor { message: Message { text: String::new(), ..message }, is_user, has_key });
+            authors.push(StoredAuthor { message: Message { text: String::new(), ..message }, is_user });
         }
     }
     Ok(authors)

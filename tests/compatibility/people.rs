@@ -48,6 +48,31 @@ fn ended_links_stay_refused_at_a_release_after_a_confirmation_that_did_not_know_
 }
 
 #[test]
+fn waiting_messages_arrive_once_across_an_upgrade() {
+    let old = Release::latest().node();
+    let mut mesh = Cluster::empty();
+    mesh.start(launch(&mesh, "alice")).ready();
+    mesh.start(launch(&mesh, "bob")).ready();
+    mesh.start(launch(&mesh, "old").using(&old)).ready();
+    mesh.start(mesh.through_first("visitor")).ready();
+    mesh.all_linked();
+    let keep = |from: &Peer, to, text| from.ask(json!({"do": "msg", "to": to, "text": text, "keep": true}));
+    mesh.leave("visitor");
+    assert_eq!(keep(mesh.peer("old"), "visitor", "by name")["state"], "waiting");
+    mesh.leave("old");
+    assert_eq!(keep(mesh.peer("alice"), "old", "from the keepers too")["state"], "waiting");
+    mesh.start(launch(&mesh, "old").using(&old)).wait("the message", |event| event.is("private"));
+    mesh.peer("alice").wait("the receipt", |event| event.is("kept"));
+
+    mesh.leave("old");
+    keep(mesh.peer("bob"), "old", "the last");
+    mesh.leave("bob");
+    let first = mesh.start(launch(&mesh, "old")).wait("a message", |event| event.is("private"));
+    assert_eq!(first["text"], "the last");
+    assert_eq!(mesh.start(mesh.through_first("visitor")).wait("it", |event| event.is("private"))["text"], "by name");
+}
+
+#[test]
 fn a_sign_out_beside_a_release_ends_the_link_once_that_is_upgraded() {
     let mut mesh = Cluster::empty();
     mesh.start(launch(&mesh, "alice")).ready();

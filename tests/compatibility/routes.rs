@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use crate::recording::{Recording, assert_compatible};
 
-const PATHS: [&str; 9] = ["/", "/page.js", "/page.css", "/health", "/ready", "/leader", "/follower", "/metrics", "/do"];
+const PATHS: [&str; 8] = ["/", "/page.js", "/health", "/ready", "/leader", "/follower", "/metrics", "/do"];
 
 #[test]
 fn routes_keep_their_statuses_and_content() {

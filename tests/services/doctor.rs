@@ -55,8 +55,8 @@ fn hosts_that_lack_the_options_for_people_get_advice_until_they_have_them() {
     eventually("c is back", || hosts.run('c', "doctor --cluster").stdout.concat().contains("looks healthy"));
     hosts.succeed('c', "person add ana");
     await_report(&hosts, "only c pages people");
-    await_report(&hosts, "only c keeps people's private messages");
-    assert_eq!(hosts.run('a', "doctor --cluster").code, 1);
+    // The other voters keep private messages without any option.
+    assert_eq!(hosts.run('a', "doctor --cluster").code, 0);
     hosts.start_with("b", "abc", &options[..2]);
     await_report(&hosts, "--notify-repeat differs: 300s (c); unset (b)");
     hosts.start_with("b", "abc", &options);

@@ -140,15 +140,6 @@ fn a_rotation_waits_for_an_absent_voter_even_if_a_removed_one_had_its_name() {
 }
 
 #[test]
-fn a_sole_voter_is_told_that_its_spare_would_not_keep_private_messages() {
-    let mut hosts = Hosts::backed_up("a");
-    hosts.start_with("a", "a", &["--web=0"]);
-    eventually("ana has an account", || hosts.run('a', "person add ana").code == 0);
-    join(&mut hosts, 'b', "1GiB");
-    hosts.finding('b', "sole_keeper");
-}
-
-#[test]
 fn a_sole_voter_warns_if_it_leaves_before_a_spare_has_its_seat() {
     let mut hosts = Hosts::backed_up("a");
     // The long timeout keeps the paused spare in reach.

@@ -8,8 +8,8 @@
 //! written as `dee`, the message waits for that person. If two people have, and either could return, the name is refused
 //! as ambiguous, and Ana gets both ids to choose from. A private text must not reach the wrong person.
 //!
-//! The rules depend on how a person is recognised on their return, which their [`Role`] says: members with a data
-//! directory and guests by their id, and the others only by their name.
+//! The rules depend on a person's [`Role`]. Only members with a data directory and guests can be recognised on their
+//! return, so nobody else has a claim to a name once they have left.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,7 +18,7 @@ use overlay::PeerId;
 
 use super::Chat;
 use crate::ambiguity::{AmbiguousName, Candidate};
-use crate::id::{Person, is_client_id};
+use crate::id::Person;
 use crate::people::{Known, Role};
 
 /// How likely a name is to mean one of the people who have had it. The fields are compared in order, and greater is likelier.
@@ -39,11 +39,6 @@ impl Chat {
         self.authors.note(message, is_by_user)
     }
 
-    /// Notes that an author, who must have been noted first, has given a message a key.
-    pub fn note_key(&mut self, author: PeerId) {
-        self.authors.note_key(author);
-    }
-
     /// Returns whom a name or an id most likely means, apart from accounts.
     pub(super) fn find_person(&self, given: &str) -> Option<Known> {
         let Some(id) = Name::id_in(given) else { return self.holders(given).pop() };
@@ -54,14 +49,13 @@ impl Chat {
         Some(self.with_role(author))
     }
 
-    /// Returns who gets a private message for a name or an id. An author whom this member has not met counts only if
-    /// it could recognise them on their return.
+    /// Returns whom a name or an id means as the recipient of a private message.
     pub(super) fn find_recipient(&self, given: &str) -> Option<Known> {
         if self.directory().check_unambiguous(given).is_err() {
             return None;
         }
         if let Some(known) = self.resolve(given)
-            && self.is_recognisable(&known)
+            && !self.is_former_member(&known)
         {
             return Some(known);
         }
@@ -100,7 +94,7 @@ impl Chat {
         let name = likeliest.name.as_str();
         if let Some(met) = self.people.find(name) {
             let mut namesakes = self.people.away_as(name).chain([met]);
-            let was_met = namesakes.any(|met| met.key() == likeliest.key() && self.is_same_person(met, likeliest));
+            let was_met = namesakes.any(|met| met.key() == likeliest.key());
             // This member has seen them under the name itself. Or they are from before a restore, and cannot get the
             // message, so that it goes to the person whom this member has met.
             if was_met || self.is_former_member(likeliest) {
@@ -112,7 +106,7 @@ impl Chat {
             return true;
         }
         // Somebody else has had the name too, and may come back.
-        others.iter().any(|other| !self.is_gone(other) && !self.is_same_person(other, likeliest))
+        others.iter().any(|other| !self.is_gone(other) && !other.is(likeliest))
     }
 
     /// Returns the name under which this member last met somebody, or else the one in the list of guests.
@@ -132,47 +126,13 @@ impl Chat {
         self.known_as(author).is_some_and(|name| name.key() != author.name.key())
     }
 
-    /// Returns true if two entries are the same person. Users are matched by name, unless the history shows that a guest
-    /// on the web page has taken the name of a gateway's client.
-    fn is_same_person(&self, earlier: &Known, later: &Known) -> bool {
-        if !earlier.is(later) {
-            return false;
-        }
-        let was_client = earlier.role == Role::User && is_client_id(earlier.id);
-        // The id alone is no proof, as 0.1.3 does not mark its clients. The page sends keys, and gateways never do.
-        let is_from_page = !is_client_id(later.id) && self.authors.uses_keys(later.id);
-        if was_client && is_from_page {
-            return self.is_recognisable(later);
-        }
-        true
-    }
-
-    /// Returns true if this member could tell that somebody who connects is this person, back again.
-    fn is_recognisable(&self, known: &Known) -> bool {
-        match known.role {
-            Role::Member => !self.is_former_member(known),
-            Role::User => self.was_met(known) || !self.may_have_been_guest(known),
-            Role::Diskless | Role::Guest => true,
-        }
-    }
-
     /// Returns true if somebody cannot return, or could not be recognised, and so leaves their name to a successor.
     fn is_gone(&self, known: &Known) -> bool {
         match known.role {
-            Role::Member | Role::Diskless => self.people.is_removed(known.id),
+            Role::Member => self.people.is_removed(known.id),
             Role::Guest => self.guests().get(Person::of(known.id)).is_none(),
-            Role::User => !self.is_recognisable(known),
+            Role::Diskless | Role::User => true,
         }
-    }
-
-    /// Returns true if a user in the history may have been a guest, whose messages must not go to a namesake.
-    ///
-    /// A message does not say whether its author is a guest. Only the member that the user wrote through, their home, is
-    /// sure to pass on the record of that, and only until a new guest URL wipes it out.
-    fn may_have_been_guest(&self, user: &Known) -> bool {
-        let (number, _) = user.id.uuid().as_u64_pair();
-        let is_home_here = self.people.present().any(|home| group::user_id(home.id, number) == user.id);
-        !is_home_here || self.guests().generation() > 0
     }
 
     /// Returns true for a member that is known only from the time before a restore.
@@ -238,6 +198,13 @@ impl Directory<'_> {
     pub fn members_with_disks(self) -> Vec<(PeerId, Name)> {
         let members = self.chat.people.all().filter(|known| known.role == Role::Member);
         members.map(|known| (known.id, known.name.clone())).collect()
+    }
+
+    /// Returns the id of a person's member, if it has a data directory, and was met or has written in the history.
+    pub fn member_with_disk(self, person: Person) -> Option<PeerId> {
+        let mut known = self.chat.people.all().chain(self.chat.authors.iter());
+        let member = known.find(|known| known.role == Role::Member && Person::of(known.id) == person)?;
+        Some(member.id)
     }
 
     /// Returns the name under which somebody was last met, or else has last written.
@@ -309,8 +276,8 @@ impl Directory<'_> {
         let mut listed = BTreeSet::new();
         let mut candidates = Vec::new();
         for holder in holders.iter().rev() {
-            // No command would accept the id of an unrecognisable user.
-            if !holder.is_member() && !self.chat.is_recognisable(holder) {
+            // No command would accept the id of a user who has left and is no guest.
+            if holder.role == Role::User {
                 continue;
             }
             // Each person is listed once. Members of the same name are different people if their ids differ.

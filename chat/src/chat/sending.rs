@@ -7,6 +7,9 @@
 //! 3. [`Chat::handle_delivered`] takes the outcome. After a failure the message stays, and is tried again. After a
 //!    success, or when it has waited too long, it is deleted. Ana hears of each outcome through a [`Notice::Kept`].
 //!
+//! A message waits only for somebody who can be recognised on their return. If Ben had no data directory, the next `ben`
+//! might be another person. So Ana could write to him only while he is here, and her message would expire if he left.
+//!
 //! Meanwhile a copy may be *deposited* with another member, which can deliver it while Ana's member is off too.
 //!
 //! Ana's client may also send the same message twice, for example because the answer to its first request was lost. If it
@@ -25,7 +28,6 @@ use crate::guests::Guests;
 use crate::id::{MessageKey, Person};
 use crate::mailbox::{Attempt, KeepError, Kept, KeptState, Letter};
 use crate::people::{Known, People, Role};
-use crate::record::Record;
 use crate::repeats::{Fingerprint, FirstSending, Progress};
 use crate::retention::{LIFETIME, UNREAD_LIFETIME};
 
@@ -44,6 +46,7 @@ impl Chat {
         let letter = Letter {
             id,
             from: (from, author_name),
+            is_for_one_visit: !recipient.role.is_lasting(),
             to: recipient,
             text,
             sent_at: now.wall,
@@ -70,7 +73,7 @@ impl Chat {
         self.has_mail = false;
 
         let guests = self.facts.guests();
-        let expired = self.mailbox.expire(|recipient| longest_wait(recipient, guests, &self.people), now);
+        let expired = self.mailbox.expire(|letter| longest_wait(letter, guests, &self.people), now);
         self.report(expired);
         self.mailbox.poll(&self.people, next_id)
     }
@@ -82,6 +85,10 @@ impl Chat {
         self.actions.store(changed_row);
         let outcome = self.mailbox.handle_outcome(id, delivered);
         self.report(outcome);
+        // A message does not expire during an attempt, and its recipient may have left for good meanwhile.
+        if !delivered {
+            self.has_mail = true;
+        }
     }
 
     /// Notes whether another member holds a copy of a waiting message for its recipient.
@@ -89,7 +96,7 @@ impl Chat {
         // There is nothing to report if the message has stopped waiting, or was known to be deposited.
         let Some(letter) = self.mailbox.set_deposited(id, is_deposited) else { return };
         // If the recipient is here, the author waits for the outcome of the delivery instead.
-        if self.people.here(&letter.to).is_some() {
+        if letter.recipient(&self.people).is_some() {
             return;
         }
         let kept = letter.kept(KeptState::Waiting);
@@ -110,9 +117,9 @@ impl Chat {
 
     /// Tells the authors what has become of their messages, and deletes the stored rows of those that have stopped waiting.
     pub(super) fn report(&mut self, outcomes: impl IntoIterator<Item = Kept>) {
+        self.actions.store(self.mailbox.take_deletions());
         for kept in outcomes {
             if kept.state != KeptState::Waiting {
-                self.actions.store([Record::delete(Record::KEPT, &kept.id)]);
                 // An author's messages to one recipient go out one at a time, so the next one may be due.
                 self.has_mail = true;
             }
@@ -136,10 +143,13 @@ impl Chat {
         self.check_sole_holder(to)?;
         let Some(recipient) = self.find_recipient(to) else { return Err(self.why_not_found(to)) };
 
-        // Only a guest needs a valid link to come back, and one who is still connected can get the message without it.
-        if recipient.role != Role::Guest || self.people.here(&recipient).is_some() {
+        if recipient.role == Role::Member || self.people.here(&recipient).is_some() {
             return Ok(recipient);
         }
+        if !recipient.role.is_lasting() {
+            return Err(KeepError::NoLastingIdentity(recipient.name));
+        }
+        // A guest needs a valid link to come back.
         let guests = self.guests();
         let person = Person::of(recipient.id);
         let has_valid_link = guests.get(person).is_some();
@@ -168,10 +178,12 @@ impl Chat {
     }
 }
 
-/// Returns how long a message may wait for a recipient.
-fn longest_wait(recipient: &Known, guests: &Guests, people: &People) -> Duration {
+/// Returns how long a message may wait.
+fn longest_wait(letter: &Letter, guests: &Guests, people: &People) -> Duration {
+    let recipient = &letter.to;
     let person = Person::of(recipient.id);
-    let can_never_return = recipient.role == Role::Guest && guests.is_gone(person);
+    // A user may have turned out to be a guest since the message was written.
+    let can_never_return = if recipient.role == Role::Guest { guests.is_gone(person) } else { letter.is_for_one_visit };
     if can_never_return && people.here(recipient).is_none() {
         return Duration::ZERO;
     }

@@ -12,7 +12,7 @@ use history::MessageId;
 use overlay::PeerId;
 
 use super::Chat;
-use crate::inbox::{Awaits, Inbox};
+use crate::inbox::{Awaits, Inbox, Seen};
 
 impl Chat {
     /// Keeps a private message to this member until it is [seen](Self::mark_seen). `sender` is the member from which it
@@ -37,6 +37,11 @@ impl Chat {
     pub fn mark_read(&mut self, id: MessageId) {
         let deletion = self.inbox.remove(id);
         self.actions.store(deletion);
+    }
+
+    /// Returns the next message that has left the inbox because it was seen or read.
+    pub fn poll_seen(&mut self) -> Option<Seen> {
+        self.inbox.poll_seen()
     }
 
     /// Returns the private messages that this member [keeps](Self::receive) for its reader, the oldest first.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use chat::{CLIENT_SERIAL, Chat, KeepError, Person, Role, Token};
+use chat::{Chat, KeepError, Role, Token};
 use group::{Event, LeftReason, Message};
 use overlay::PeerId;
 
@@ -109,40 +109,6 @@ fn among_namesakes_who_were_met_the_last_to_write_has_the_name() {
 }
 
 #[test]
-fn an_unmet_user_is_a_recipient_only_while_their_host_is_here_and_no_member_stands_in() {
-    let mut alice = Stored::start(0, Vec::new());
-    let user = group::user_id(peer(1), 7);
-    visit(&mut alice.chat, peer(1), "bob", Role::Member, 0);
-    visit(&mut alice.chat, peer(2), "cy", Role::Diskless, 0);
-    read_message_by_user(&mut alice.chat, user, "cy", 1);
-    let recipients =
-        |chat: &Chat| [chat.directory().recipient_id("cy"), chat.directory().recipient_id(&user.to_string())];
-    assert_eq!(recipients(&alice.chat), [None, None]);
-    alice.chat.handle_joined(peer(1), "bob".parse().unwrap(), Role::Member, after(Duration::from_secs(2)).wall);
-    assert_eq!(recipients(&alice.chat), [None, Some(user)]);
-}
-
-#[test]
-fn a_known_client_keeps_its_name_unless_a_guest_has_used_it_since() {
-    let client = Person([1; 6]).user_id(peer(1), CLIENT_SERIAL);
-    for (author, serial, has_key, recipient) in [
-        ("a client", CLIENT_SERIAL, false, Some(client)),
-        ("a client of 0.1.3", 7, false, Some(client)),
-        ("a library's user", CLIENT_SERIAL, true, Some(client)),
-        ("a guest", 7, true, None),
-    ] {
-        let mut chat = Stored::start(0, Vec::new()).chat;
-        visit(&mut chat, client, "bot", Role::User, 0);
-        let id = Person([2; 6]).user_id(peer(2), serial);
-        read_message_by_user(&mut chat, id, "bot", 1);
-        if has_key {
-            chat.note_key(id);
-        }
-        assert_eq!(chat.directory().recipient_id("bot"), recipient, "{author}");
-    }
-}
-
-#[test]
 fn a_forgotten_guest_is_away_only_under_their_last_name() {
     let mut alice = Stored::start(0, Vec::new());
     let guest = Token([1; 16]).person();
@@ -170,8 +136,9 @@ fn a_user_becomes_a_guest_when_the_facts_arrive_and_their_mail_goes_to_no_namesa
     let ([mut alice, mut bob], now) = ([0, 1].map(|at| Stored::start(at, Vec::new())), after(Duration::ZERO));
     let dora = bob.enrol(1, "dora");
     alice.chat.handle_joined(peer(0), "alice".parse().unwrap(), Role::Member, now.wall);
-    visit(&mut alice.chat, dora, "dora", Role::User, 0);
+    alice.chat.handle_joined(dora, "dora".parse().unwrap(), Role::User, now.wall);
     alice.chat.keep(message(1), peer(0), "dora", "psst".into(), now).unwrap();
+    visit(&mut alice.chat, dora, "dora", Role::User, 0);
     alice.meet(&mut bob);
     let mut alice = alice.restart();
     assert_eq!(alice.chat.find("dora"), Some((dora, Role::Guest)));

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use chat::{Action, Chat, KeepError, KeptState, Notice, Role};
+use chat::{Action, Chat, KeepError, KeptState, Notice, Person, Record, Role};
 use group::{Event, LeftReason, Now, Timestamp};
 
 use crate::{message, peer};
@@ -13,7 +13,27 @@ fn day(number: u64) -> Now {
 }
 
 fn join(chat: &mut Chat, number: usize, name: &str) {
-    chat.handle_joined(peer(number), name.parse().expect("it is a name"), Role::Member, day(0).wall);
+    join_as(chat, number, name, Role::Member);
+}
+
+fn join_as(chat: &mut Chat, number: usize, name: &str, role: Role) {
+    chat.handle_joined(peer(number), name.parse().expect("it is a name"), role, day(0).wall);
+}
+
+fn leave(chat: &mut Chat, number: usize, name: &str) {
+    let name = name.parse().expect("it is a name");
+    chat.handle_event(&Event::Left { id: peer(number), name, reason: LeftReason::Left, detail: String::new() }, day(0));
+}
+
+/// Returns the rows that the chat has asked to store so far.
+fn stored(chat: &mut Chat) -> Vec<Record> {
+    let mut rows = Vec::new();
+    while let Some(action) = chat.poll_action() {
+        if let Action::Store(row) = action {
+            rows.push(row);
+        }
+    }
+    rows
 }
 
 /// Returns the chat of alice, who has seen bob leave.
@@ -21,8 +41,7 @@ fn without_bob() -> Chat {
     let mut chat = Chat::new(peer(0), Vec::new(), day(0).instant);
     join(&mut chat, 0, "alice");
     join(&mut chat, 1, "bob");
-    let name = "bob".parse().expect("it is a name");
-    chat.handle_event(&Event::Left { id: peer(1), name, reason: LeftReason::Left, detail: String::new() }, day(0));
+    leave(&mut chat, 1, "bob");
     chat
 }
 
@@ -37,6 +56,48 @@ fn a_message_waits_for_its_reader_and_not_for_somebody_who_takes_their_name() {
     join(&mut chat, 2, "bob");
     assert_eq!(texts(&mut chat, day(0)), [""; 0]);
     join(&mut chat, 1, "bob-2");
+    assert_eq!(texts(&mut chat, day(0)), ["psst"]);
+}
+
+#[test]
+fn nothing_waits_for_somebody_who_could_not_be_recognised_on_their_return() {
+    for role in [Role::Diskless, Role::User] {
+        let mut chat = without_bob();
+        join_as(&mut chat, 2, "cy", role);
+        leave(&mut chat, 2, "cy");
+        for address in ["cy".to_owned(), peer(2).to_string()] {
+            let refusal = chat.keep(message(1), peer(0), &address, "psst".into(), day(0));
+            assert!(matches!(refusal, Err(KeepError::NoLastingIdentity(_))), "{role:?}: {refusal:?}");
+        }
+    }
+}
+
+#[test]
+fn a_message_to_a_visitor_ends_with_the_visit_even_across_a_restart() {
+    for (role, restarts) in [(Role::Diskless, false), (Role::Diskless, true), (Role::User, true)] {
+        let mut chat = without_bob();
+        join_as(&mut chat, 2, "cy", role);
+        chat.keep(message(1), peer(0), "cy", "psst".into(), day(0)).unwrap();
+        if restarts {
+            chat = Chat::new(peer(0), stored(&mut chat), day(0).instant);
+        }
+        leave(&mut chat, 2, "cy");
+        join_as(&mut chat, 3, "cy", role);
+        assert_eq!(texts(&mut chat, day(0)), [""; 0]);
+        assert_eq!(chat.kept(Person::of(peer(0)))[0].state, KeptState::Expired);
+    }
+}
+
+#[test]
+fn a_message_that_the_previous_release_stored_for_a_name_still_arrives() {
+    let mut chat = without_bob();
+    join_as(&mut chat, 2, "cy", Role::Diskless);
+    chat.keep(message(1), peer(0), "cy", "psst".into(), day(0)).unwrap();
+    // That release has the same row under another kind.
+    let mut rows = stored(&mut chat);
+    rows.iter_mut().for_each(|row| row.kind = row.kind.replace("kept for visit", "kept"));
+    let mut chat = Chat::new(peer(0), rows, day(0).instant);
+    join_as(&mut chat, 3, "cy", Role::Diskless);
     assert_eq!(texts(&mut chat, day(0)), ["psst"]);
 }
 

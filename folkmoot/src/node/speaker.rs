@@ -30,7 +30,7 @@ use crate::transfer::files::FileError;
 /// The longest wait for a first attempt to reach somebody who is here. It is longer if earlier messages go first.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(5500);
 
-/// The longest wait for another member to store a message to an account that is away.
+/// The longest wait for another member to store a message to somebody who is away.
 const DEPOSIT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A member or one of its users as an author: see [`Node::speaker`].

@@ -37,6 +37,11 @@ impl Inbox<'_> {
         self.node.call(|cx| cx.member.chat().inbox().of_earlier_runs()).await
     }
 
+    /// Returns the messages that a terminal has counted as read within the last week, the oldest first.
+    pub async fn recently_read(self) -> Result<Vec<Private>, Ended> {
+        self.node.call(|cx| cx.member.recently_read()).await
+    }
+
     /// Returns a function with which any thread can report that the owner has read a message. Unlike a clone of the node,
     /// it does not keep the member running.
     pub fn read_marker(self) -> Box<dyn Fn(MessageId) + Send> {

@@ -42,27 +42,25 @@ pub(crate) fn diagnose(answers: &BTreeMap<Name, HostAnswer>, needs: Needs) -> Ve
     let mut findings = Vec::new();
     // A host without a report may be the missing one, and has a finding of its own.
     let is_complete = reports.len() == answers.len();
-    if is_complete && possible_hosts > 0 && !reports.iter().any(|(_, report)| report.is_keeper) {
-        let problem = "there are accounts, but no host is set up to keep their private messages";
-        findings.push(Finding::new(FindingKind::NoKeeper, Vec::new(), problem.into()));
-    }
     if is_complete && expects_pages && reports.iter().all(|(_, report)| report.pager.is_none()) {
         let problem = "the group has paged people before, but no host pages them now";
         findings.push(Finding::new(FindingKind::NoPager, Vec::new(), problem.into()));
     }
     if is_complete && possible_hosts > 1 {
-        findings.extend(sole(&reports, |it| it.pager.is_some(), FindingKind::SolePager, "pages people"));
-        findings.extend(sole(&reports, |it| it.is_keeper, FindingKind::SoleKeeper, "keeps people's private messages"));
+        findings.extend(sole_pager(&reports));
     }
     findings.extend(mixed(&reports, "--notify-repeat", |pager| pager.repeat.map(|time| format!("{time:?}"))));
     findings.extend(mixed(&reports, "--notify-fallback", |pager| pager.fallback.as_ref().map(Name::to_string)));
     findings
 }
 
-fn sole(reports: &Reports<'_>, serves: fn(&HostReport) -> bool, kind: FindingKind, duty: &str) -> Option<Finding> {
-    let mut hosts = reports.iter().filter(|(_, report)| serves(report)).map(|(host, _)| *host);
-    let host = hosts.next()?;
-    hosts.next().is_none().then(|| Finding::new(kind, vec![host.clone()], format!("only {host} {duty}")))
+fn sole_pager(reports: &Reports<'_>) -> Option<Finding> {
+    let mut pagers = reports.iter().filter(|(_, report)| report.pager.is_some());
+    let (host, _) = pagers.next()?;
+    if pagers.next().is_some() {
+        return None;
+    }
+    Some(Finding::new(FindingKind::SolePager, vec![(*host).clone()], format!("only {host} pages people")))
 }
 
 fn mixed(reports: &Reports<'_>, option: &str, value: fn(&PagerOptions) -> Option<String>) -> Option<Finding> {
@@ -83,29 +81,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_sole_pager_and_keeper_is_named_only_if_a_second_is_needed_and_known_to_be_missing() {
+    fn a_sole_pager_is_named_only_if_a_second_is_needed_and_known_to_be_missing() {
         let bare = || HostAnswer::Report(HostReport::default());
-        assert_eq!(
-            problems([serving(None), bare()], 2),
-            ["only a pages people", "only a keeps people's private messages"]
-        );
+        assert_eq!(problems([serving(None), bare()], 2), ["only a pages people"]);
         assert!(problems([serving(None), bare()], 1).is_empty());
         for other in [serving(None), HostAnswer::Silent] {
             assert!(problems([serving(None), other], 2).is_empty());
         }
-    }
-
-    #[test]
-    fn accounts_without_any_keeper_are_reported_once_all_hosts_have_answered() {
-        let bare = || HostAnswer::Report(HostReport::default());
-        for hosts in [1, 2] {
-            assert_eq!(
-                problems([bare(), bare()], hosts),
-                ["there are accounts, but no host is set up to keep their private messages"]
-            );
-        }
-        assert!(problems([bare(), bare()], 0).is_empty());
-        assert!(problems([bare(), HostAnswer::Silent], 2).is_empty());
     }
 
     #[test]
@@ -130,7 +112,7 @@ mod tests {
 
     fn serving(fallback: Option<&str>) -> HostAnswer {
         let pager = Some(PagerOptions { repeat: None, fallback: fallback.map(|name| name.parse().unwrap()) });
-        HostAnswer::Report(HostReport { is_keeper: true, pager, ..HostReport::default() })
+        HostAnswer::Report(HostReport { pager, ..HostReport::default() })
     }
 
     fn problems(answers: [HostAnswer; 2], possible_hosts: usize) -> Vec<String> {

@@ -131,12 +131,8 @@ pub enum FindingKind {
     RefusedFiles,
     /// The group has several fixed voters or spares, but only one host pages its accounts.
     SolePager,
-    /// The group has several fixed voters or spares, but only one host keeps its accounts' private messages.
-    SoleKeeper,
     /// The members that page accounts differ in `--notify-repeat` or `--notify-fallback`.
     MixedPaging,
-    /// The group has fixed voters and accounts, but no host with both a disk and a page for their private messages.
-    NoKeeper,
     /// Accounts exist twice, because both sides of a partition, restore or takeover have added or renewed them.
     DuplicateAccounts,
     /// The group has several fixed voters or spares, but only one host in reach has the job.
@@ -196,8 +192,6 @@ impl FindingKind {
                 | Self::FilesAtRisk
                 | Self::RefusedFiles
                 | Self::SolePager
-                | Self::SoleKeeper
-                | Self::NoKeeper
                 | Self::MixedPaging
                 | Self::SoleWorker
                 | Self::UnusedJob
@@ -209,7 +203,7 @@ impl FindingKind {
     /// Returns true if it fails `doctor --cluster`, which operators wait for at the end of a procedure.
     #[doc(hidden)]
     pub fn fails_cluster(self) -> bool {
-        !self.is_advice() || matches!(self, Self::FilesAtRisk | Self::SoleKeeper | Self::UnfinishedRotation)
+        !self.is_advice() || matches!(self, Self::FilesAtRisk | Self::UnfinishedRotation)
     }
 
     /// Returns a key that sorts the most serious kinds first.

@@ -34,6 +34,16 @@ impl Group {
         self.engine.is_observer(peer)
     }
 
+    /// Returns true if anybody reads the private messages to this member: see [`set_attended`](Self::set_attended).
+    pub fn is_attended(&self) -> bool {
+        self.engine.direct.is_attended()
+    }
+
+    /// Returns true if a reachable peer has said that it runs version 0.1.6.
+    pub fn runs_previous_release(&self, peer: PeerId) -> bool {
+        self.engine.is_known_as_older(peer)
+    }
+
     /// Returns the peers in reach that are refused because their release is too old.
     pub fn outdated_peers(&self) -> impl Iterator<Item = &Foreigner> {
         self.engine.gate.outdated()

@@ -45,6 +45,7 @@ use crate::locks::{LockStatus, Locks};
 use crate::machine::Choice;
 use crate::operations::Operations;
 use crate::output::Outbox;
+use crate::own_mail::OwnMail;
 use crate::people::People;
 use crate::removals::Removals;
 use crate::retention::Retention;
@@ -68,6 +69,8 @@ pub struct Member {
     group: Group,
     chat: ChatLayer,
     people: People,
+    /// `None` without a disk, because nothing waits for such a member.
+    own_mail: Option<OwnMail>,
     peers_with_accounts: BTreeSet<PeerId>,
     work: Work,
     guards: Guards,
@@ -131,6 +134,7 @@ impl Member {
             group,
             chat: ChatLayer::new(chat, setup.reading),
             people,
+            own_mail: has_disk.then(OwnMail::default),
             peers_with_accounts: BTreeSet::new(),
             work,
             guards: Guards::default(),

@@ -34,6 +34,7 @@ use crate::locks::Locks;
 use crate::machine::Choice;
 use crate::operations::Operations;
 use crate::output::Output;
+use crate::own_mail::{self, OwnMail};
 use crate::people::People;
 use crate::state::{Replica, Requests};
 use crate::takeovers::Takeovers;
@@ -67,6 +68,7 @@ macro_rules! for_each_part {
             crate::healing::Healing,
             crate::files::Files,
             crate::board::Board,
+            crate::own_mail::OwnMail,
             crate::people::People,
             // This judges what is stored, so it follows every part that has records or messages to store.
             crate::durability::Durability,
@@ -412,6 +414,18 @@ impl Part for Board {
 
     fn poll_timeout(member: &Member) -> Option<Instant> {
         member.board.poll_timeout()
+    }
+}
+
+/// The member's reader gets the private messages that keepers have held.
+impl Part for OwnMail {
+    fn poll(member: &mut Member, now: Now) -> bool {
+        let Member { own_mail: Some(own_mail), people, chat, group, outbox, .. } = member else { return false };
+        own_mail.poll(&mut own_mail::Context { devices: &mut people.devices, chat, group, outbox, now })
+    }
+
+    fn poll_timeout(_member: &Member) -> Option<Instant> {
+        None
     }
 }
 

@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 
 use chat::{Chat, FirstSending, KeepError, Kept, MessageKey, Person, Progress};
-use group::{Group, MsgError, Now, Private, Timestamp};
+use group::{Event, Group, MsgError, Now, Private, Timestamp};
 use history::MessageId;
 use overlay::PeerId;
 
 use super::Member;
-use crate::people::People;
+use crate::own_mail::{self, OwnMail};
+use crate::people::{Owner, People};
 use crate::{identity, people};
 
 impl Member {
@@ -114,6 +115,11 @@ impl Member {
         }
     }
 
+    /// Returns the private messages that a terminal has counted as read within the last week, the oldest first.
+    pub fn recently_read(&self) -> Vec<Private> {
+        self.people.devices.read_at_terminal(self.group.me().id)
+    }
+
     /// Returns the author of a recent private message to a reader.
     pub fn private_author(&self, id: MessageId, reader: Person) -> Option<PeerId> {
         self.chat().private_author(id, reader).or_else(|| self.people.devices.author(id, reader))
@@ -135,9 +141,17 @@ impl Member {
     /// and passes those of other users on to the driver.
     pub(super) fn route_output(&mut self, output: group::Output, now: Now) {
         match output {
-            group::Output::Direct(direct) if self.people.has_record(direct.user, self.chat()) => {
+            group::Output::Direct(direct) if self.people.devices.serves(direct.user, self.chat()) => {
                 self.chat_mut().handle_private(&direct.private, direct.user);
                 return self.with_people(now, |people, cx| people.receive(direct, cx));
+            }
+            group::Output::Direct(direct) if direct.user == self.group.me().id && self.own_mail.is_some() => {
+                return OwnMail::handle_direct(direct, &mut self.own_mail_context(now));
+            }
+            group::Output::News(ref news) if self.own_mail.is_some() => {
+                if let Some(Event::Private(private)) = news.event() {
+                    return OwnMail::handle_event(private.clone(), &mut self.own_mail_context(now));
+                }
             }
             group::Output::Delivered(id, is_delivered) => {
                 self.with_people(now, |people, cx| people.handle_delivered(id, is_delivered, cx));
@@ -145,6 +159,11 @@ impl Member {
             _ => {}
         }
         self.chat.handle_output(output, &mut self.group, &mut self.outbox, now);
+    }
+
+    fn own_mail_context(&mut self, now: Now) -> own_mail::Context<'_> {
+        let Self { people, chat, group, outbox, .. } = self;
+        own_mail::Context { devices: &mut people.devices, chat, group, outbox, now }
     }
 
     /// Makes another attempt to deliver a message, and returns the id of that attempt.
@@ -193,7 +212,7 @@ impl Member {
     }
 }
 
-/// What one member knows about the delivery of private messages to guests.
+/// What one member knows about the delivery of private messages.
 #[derive(Debug)]
 pub struct Deliveries<'a> {
     people: &'a People,
@@ -202,23 +221,23 @@ pub struct Deliveries<'a> {
 }
 
 impl Member {
-    /// Returns what this member knows about the delivery of private messages to guests.
+    /// Returns what this member knows about the delivery of private messages.
     pub fn deliveries(&self) -> Deliveries<'_> {
         Deliveries { people: &self.people, chat: self.chat.get(), group: &self.group }
     }
 }
 
 impl Deliveries<'_> {
-    /// Returns the members that keep second copies of guests' records for their whole lifetime.
+    /// Returns the members that keep second copies of records for their whole lifetime.
     pub fn record_keepers(&self) -> Vec<PeerId> {
         people::keepers(self.chat, self.group)
     }
 
     /// Returns true if other members have been asked to hold a waiting message, and have yet to answer.
     pub fn is_depositing(&self, kept: &Kept) -> bool {
-        !kept.is_deposited
-            && self.chat.guests().has_had_account(Person::of(kept.to_id))
-            && self.record_keepers().iter().any(|keeper| *keeper != self.group.me().id)
+        let Some(recipient) = Owner::find(Person::of(kept.to_id), self.chat, self.group) else { return false };
+        let me = self.group.me().id;
+        !kept.is_deposited && recipient.keepers(self.chat, self.group).iter().any(|keeper| *keeper != me)
     }
 
     /// Returns true if the latest attempt to deliver a message found no room in its recipient's record.

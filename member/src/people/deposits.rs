@@ -1,9 +1,9 @@
-//! Leaves a private message for an absent account with other members, so that it arrives even if its sender's
-//! member is off.
+//! Leaves a waiting private message with other members, so that it arrives even if its sender's member is off.
 //!
-//! Each guest has a *record* with their private messages, and the [keepers] are the members that can hold one. Suppose
-//! that Ben writes to Ana, who is away, and then closes the laptop that runs his member. His member has at once
-//! *deposited* the message in her record at two keepers, so she gets it from them when she returns.
+//! Each guest and each member with a data directory has a *record* with their private messages, and the [keepers] are the
+//! members that can hold one. Suppose that Ben writes to Ana, who is away, and then closes the laptop that runs his
+//! member. His member has at once *deposited* the message in her record at two keepers, so she gets it from them when she
+//! returns.
 //!
 //! The sender's mailbox keeps its own copy, and reports the message's state to its author. So in each *round*, this
 //! member asks the keepers about all messages that still wait. It thus hears that Ana has had hers, and deposits again
@@ -12,7 +12,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use chat::Person;
+use chat::{Kept, Person};
 use group::Private;
 use group::extension::Extension;
 use history::{Earliest as _, MessageId};
@@ -20,7 +20,7 @@ use overlay::PeerId;
 
 use super::context::Context;
 use super::devices::custody::{Custody, Message};
-use super::devices::{Devices, keepers, record_owner};
+use super::devices::{Devices, Owner, keepers};
 use super::outgoing::Outgoing;
 use crate::envelope::{self, TAG_DEPOSITS};
 use crate::holdback;
@@ -74,15 +74,15 @@ struct Preference {
 }
 
 impl Deposits {
-    /// Deposits a message with the best keepers. One for a guest without an account is deposited only with this member.
+    /// Deposits a message with the best keepers.
     pub(super) fn deposit(private: Private, to_id: PeerId, devices: &mut Devices, cx: &mut Context<'_>) {
-        let Some(recipient) = record_owner(Person::of(to_id), cx) else { return };
+        let Some(recipient) = Owner::find(Person::of(to_id), cx.chat, cx.group) else { return };
         // The deposit's lifetime counts from the sending, so that it expires together with the copy in the mailbox.
         let kept_at = private.sent_at;
         let is_own = false;
         let entry = Entry::new(private, to_id, is_own, kept_at);
         let standby = devices.standby_of(recipient.person);
-        let mut keepers = keepers(cx.chat, cx.group);
+        let mut keepers = recipient.keepers(cx.chat, cx.group);
         keepers.sort_by_key(|&peer| Preference {
             is_me: peer == cx.me(),
             is_home: peer == recipient.home,
@@ -91,9 +91,19 @@ impl Deposits {
         for keeper in keepers.into_iter().rev().take(COPIES) {
             if keeper == cx.me() {
                 devices.deposit(entry.clone(), keeper, cx);
-            } else if cx.chat.guests().has_had_account(recipient.person) {
+            } else {
                 Message::Deposit(entry.clone().into()).send(vec![keeper], cx);
             }
+        }
+    }
+
+    /// Takes a message that has been delivered. A recipient of version 0.1.6 does not tell the keepers, which would give
+    /// it the message again after its upgrade.
+    pub(super) fn handle_delivered(kept: &Kept, devices: &mut Devices, cx: &mut Context<'_>) {
+        if cx.group.runs_previous_release(kept.to_id) {
+            let recipient = Person::of(kept.to_id);
+            devices.withdraw(recipient, kept.id, cx.now.wall);
+            Message::Withdraw(recipient, kept.id).send(other_keepers(cx), cx);
         }
     }
 
@@ -122,6 +132,7 @@ impl Deposits {
                 }
             }
             Message::Full(id) => outgoing.handle_refusal(id),
+            Message::Withdraw(recipient, id) => devices.withdraw(recipient, id, cx.now.wall),
             Message::Query(messages) => {
                 let mut held = Vec::new();
                 for (recipient, id) in messages.into_iter().take(MAX_QUERIED) {
@@ -184,12 +195,11 @@ impl Deposits {
         }
     }
 
-    /// Asks all keepers about every waiting message to an account.
+    /// Asks all keepers about every waiting message.
     fn query_keepers(&mut self, devices: &mut Devices, cx: &mut Context<'_>) {
         self.queried = waiting_messages(devices, cx);
         let messages: Vec<_> = self.queried.iter().map(|(id, queried)| (Person::of(queried.to_id), *id)).collect();
-        let mut others = keepers(cx.chat, cx.group);
-        others.retain(|peer| *peer != cx.me());
+        let others = other_keepers(cx);
         for chunk in messages.chunks(MAX_QUERIED) {
             Message::Query(chunk.to_vec()).send(others.clone(), cx);
         }
@@ -214,20 +224,22 @@ impl Deposits {
     }
 }
 
-/// Returns the undelivered messages to accounts that this member knows of. None counts as held yet.
+fn other_keepers(cx: &Context<'_>) -> Vec<PeerId> {
+    let mut others = keepers(cx.chat, cx.group);
+    others.retain(|peer| *peer != cx.me());
+    others
+}
+
+/// Returns the undelivered messages that this member knows of, if their recipients have records. None counts as held yet.
 fn waiting_messages(devices: &Devices, cx: &Context<'_>) -> BTreeMap<MessageId, Queried> {
-    let is_for_account = |to_id| cx.chat.guests().has_had_account(Person::of(to_id));
     let mut waiting = BTreeMap::new();
     for kept in cx.chat.outbox().all_waiting() {
-        if is_for_account(kept.to_id) {
-            waiting.insert(kept.id, Queried { author: kept.author, to_id: kept.to_id, is_held: false });
-        }
+        waiting.insert(kept.id, Queried { author: kept.author, to_id: kept.to_id, is_held: false });
     }
     // A guest's own record has their messages too. The member whose mailbox took one may be gone for good.
     for entry in devices.undelivered() {
-        if is_for_account(entry.to_id) {
-            waiting.insert(entry.id, Queried { author: entry.author(), to_id: entry.to_id, is_held: false });
-        }
+        waiting.insert(entry.id, Queried { author: entry.author(), to_id: entry.to_id, is_held: false });
     }
+    waiting.retain(|_, queried| devices.is_recipient(queried.to_id, cx.chat, cx.group));
     waiting
 }

@@ -26,8 +26,7 @@ use overlay::PeerId;
 
 pub(crate) use self::context::Context;
 use self::deposits::Deposits;
-use self::devices::Devices;
-pub(crate) use self::devices::keepers;
+pub(crate) use self::devices::{Devices, Owner, Stage, keepers};
 use self::outgoing::{Attempt, Outgoing};
 use self::paging::Paging;
 use crate::board::{Missed, Row};
@@ -44,8 +43,6 @@ pub(crate) struct People {
     paging: Paging,
     /// The options of `--notify-person`, if this member has it.
     pub(crate) pager_options: Option<PagerOptions>,
-    /// True if guests' private messages go to their records. Otherwise they go to the driver, like any user's.
-    serves_devices: bool,
     pub(crate) outgoing: Outgoing,
 }
 
@@ -57,11 +54,10 @@ impl People {
             None
         };
         Self {
-            devices: Devices::new(&setup.records, settings.disk.is_some(), settings.seed, now.instant),
+            devices: Devices::new(setup, settings.disk.is_some(), settings.seed, now.instant),
             deposits: Deposits::default(),
             paging: Paging::new(settings, setup, chat, outbox, now),
             pager_options,
-            serves_devices: setup.serves_devices,
             outgoing: Outgoing::default(),
         }
     }
@@ -72,6 +68,8 @@ impl People {
             Extension::Contact(peer) => {
                 cx.peers.insert(peer);
                 self.devices.handle_contact(peer);
+                // The peer may be a keeper.
+                self.deposits.hurry(cx.now.instant);
                 self.paging.handle_contact(peer, cx);
             }
             Extension::Lost(peer) => {
@@ -105,9 +103,7 @@ impl People {
             // The guests have changed, or the members that serve a web page and so can hold their records.
             Output::Guests(_) | Output::Notice(Notice::Pages) => {
                 self.devices.review_all();
-                if self.serves_devices {
-                    self.deposits.hurry(cx.now.instant);
-                }
+                self.deposits.hurry(cx.now.instant);
             }
             Output::Annotated(message, annotation) => self.paging.handle_message(message, annotation, cx),
             // Messages were left out, and any calls in them too.
@@ -143,21 +139,24 @@ impl People {
             self.outgoing.note_own(&private);
         }
         // The author's other devices show the message too.
-        if self.has_record(private.from_id, cx.chat) {
+        if self.devices.serves(private.from_id, cx.chat) {
             let is_own = true;
             self.devices.note_sent(Entry::new(private.clone(), to_id, is_own, cx.now.wall), cx.now.wall);
         }
         if !may_wait {
             self.handle_attempt(private.id, private, to_id, cx.chat);
-        } else if self.has_record(to_id, cx.chat) {
-            Deposits::deposit(private, to_id, &mut self.devices, cx);
+        } else if self.devices.is_recipient(to_id, cx.chat, cx.group) {
+            // A member that is here stores the message itself. If it does not answer, a later round makes the deposit.
+            if !cx.group.is_in_reach(to_id) {
+                Deposits::deposit(private, to_id, &mut self.devices, cx);
+            }
             self.deposits.hurry(cx.now.instant);
         }
     }
 
     /// Notes an attempt to deliver a message that does not wait.
     pub(crate) fn handle_attempt(&mut self, attempt: MessageId, private: Private, to_id: PeerId, chat: &Chat) {
-        let involves_guest = self.has_record(private.from_id, chat) || self.has_record(to_id, chat);
+        let involves_guest = self.devices.serves(private.from_id, chat) || self.devices.serves(to_id, chat);
         let copy = if involves_guest { Some(Attempt { private, to_id }) } else { None };
         self.outgoing.begin(attempt, copy);
     }
@@ -230,11 +229,6 @@ impl People {
         self.paging.fallback()
     }
 
-    /// Returns true if a user's private messages go to a record, and not to the driver.
-    pub(crate) fn has_record(&self, user: PeerId, chat: &Chat) -> bool {
-        self.serves_devices && chat.is_guest(Person::of(user))
-    }
-
     /// Copies the outcome of a message that has waited in this member's mailbox to its author's record.
     fn handle_kept(&mut self, kept: &Kept, cx: &mut Context<'_>) {
         let state = match kept.state {
@@ -244,6 +238,9 @@ impl People {
             _ => EntryState::Expired,
         };
         self.devices.note_outcome(kept.author, kept.id, state);
+        if kept.state == KeptState::Delivered {
+            Deposits::handle_delivered(kept, &mut self.devices, cx);
+        }
         // Nobody is paged about a message that its author has withdrawn.
         if kept.state == KeptState::Retracted {
             self.paging.close(vec![CallId { message: kept.id, person: Person::of(kept.to_id) }], cx);

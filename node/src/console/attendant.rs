@@ -19,6 +19,7 @@ use super::shorthand::{self, Expanded};
 use super::terminal::Terminal;
 use super::undelivered::Undelivered;
 use super::unseen::digest::Entries;
+use super::unseen::read::ReadMessages;
 use super::unseen::{Need, Unseen};
 use crate::command::plain::known_names;
 use crate::command::text::shown::{Said, Shown, Watched};
@@ -32,6 +33,7 @@ pub(super) struct Attendant {
     pub(super) reading: Reading,
     pub(super) undelivered: Undelivered,
     pub(super) unseen: Unseen,
+    pub(super) read: ReadMessages,
     /// The earlier messages that have been printed, each with whether the reader has seen it.
     pub(super) earlier: BTreeMap<MessageId, bool>,
     /// The digest that is being prepared.
@@ -73,12 +75,14 @@ impl Attendant {
         let earlier = node.inbox().unseen_of_earlier_runs().await.unwrap_or_default();
         let mut unseen = Unseen::new(earlier, Instant::now());
         unseen.add_calls(missed.unseen_of_earlier_runs(), 0, Instant::now());
+        let read = ReadMessages::new(node.inbox().recently_read().await.unwrap_or_default());
         Self {
             terminal,
             missed,
             reading,
             undelivered,
             unseen,
+            read,
             earlier: BTreeMap::new(),
             digest: None,
             node,

@@ -6,6 +6,7 @@
 use folkmoot::Name;
 
 use super::help;
+use super::unseen::read::Extent;
 use crate::command::text::message::action_prefix;
 use crate::command::{Command, RoomCommand, typed};
 
@@ -22,7 +23,7 @@ pub(super) enum Habit {
 pub(super) enum Local {
     Names,
     Clear,
-    Unread,
+    Unread(Extent),
     /// The help for one command.
     Help(String),
 }
@@ -48,7 +49,8 @@ pub(super) fn parse(draft: &str, began_command: bool, me: &Name, names: &[Name])
         "join" if is_one_word => Habit::Run(Command::Room(RoomCommand::Show(rest.into()))),
         "me" if !rest.is_empty() => Habit::Run(Command::Say { text: action_prefix(me.as_str()) + rest }),
         "clear" if rest.is_empty() => Habit::Local(Local::Clear),
-        "unread" if rest.is_empty() => Habit::Local(Local::Unread),
+        "unread" if rest.is_empty() => Habit::Local(Local::Unread(Extent::Latest)),
+        "unread" if rest == "all" => Habit::Local(Local::Unread(Extent::All)),
         "help" if is_one_word => Habit::Local(Local::Help(rest.into())),
         // The help for `/room` covers `/room new` too.
         "help" if word.starts_with('/') && !is_block => {

@@ -98,9 +98,9 @@ impl Console {
     async fn serve(&mut self, request: Local) {
         match request {
             Local::Clear => self.printer.clear(),
-            Local::Unread => {
+            Local::Unread(extent) => {
                 if let Some(attendant) = &mut self.attendant {
-                    attendant.show_unread(&self.printer).await;
+                    attendant.show_unread(extent, &self.printer).await;
                 }
             }
             Local::Help(name) => self.printer.show(&help::explain(&name).map_or_else(Shown::Complaint, Shown::Answer)),

@@ -14,15 +14,18 @@ use futures::FutureExt as _;
 
 use super::attendant::Attendant;
 use super::printer::Printer;
-use super::unseen::Need;
 use super::unseen::digest::{self, Entries, Entry, FRAME_ROWS};
+use super::unseen::read::Extent;
+use super::unseen::{Need, Subject};
 use crate::command::text::shown::{Shown, Watched};
 
 impl Attendant {
     /// Takes note of what the person has seen, and of the calls that a restart should offer again.
     pub(super) fn note_seen(&mut self) {
         for seen in self.terminal.keys.take_seen() {
-            self.unseen.remove(seen);
+            if let Some(Subject::Private { private, .. }) = self.unseen.remove(seen) {
+                self.read.add(private);
+            }
             // A search may still find that a message from before this start is a call. It then need not be repeated.
             if let Watched::Call(id) = seen
                 && let Some(is_seen) = self.earlier.get_mut(&id)
@@ -49,10 +52,13 @@ impl Attendant {
         self.digest = Some(lookup.map(move |entries| (need, entries)).boxed_local());
     }
 
-    /// Answers `/unread`.
-    pub(super) async fn show_unread(&mut self, printer: &Printer) {
+    /// Answers `/unread`. If nothing is unread, the reader probably looks for a message that counts as read by mistake.
+    pub(super) async fn show_unread(&mut self, extent: Extent, printer: &Printer) {
         self.note_seen();
         let entries = digest::look_up(self.unseen.subjects(Need::Page), self.node.clone()).await;
+        if entries.all.is_empty() || extent == Extent::All {
+            self.read.lines(extent).iter().for_each(|line| printer.show(line));
+        }
         if entries.all.is_empty() {
             printer.answer("no private message or call is unread");
         }

@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use chat::{Person, Role};
-use group::{Name, Private};
+use group::Private;
 use history::MessageId;
 use overlay::PeerId;
 
@@ -16,8 +16,6 @@ use super::Verdict;
 pub struct Recipient {
     /// Their id then.
     pub id: PeerId,
-    /// Their name then.
-    pub name: Name,
     /// How they are recognised when they return.
     pub role: Role,
 }
@@ -29,7 +27,7 @@ struct Letter {
     to: Recipient,
     /// The process that must still hold it.
     holder: Option<u32>,
-    is_shown: bool,
+    times_shown: usize,
 }
 
 /// The waiting messages of a run, by their text.
@@ -38,19 +36,12 @@ pub struct Mailbox {
     letters: BTreeMap<String, Letter>,
     /// The ids under which each process has shown one.
     shown: BTreeSet<(u32, MessageId)>,
-    /// The names that renamed people have had. A message may arrive after the next rename, or before the news of this one.
-    other_names: BTreeSet<(PeerId, String)>,
 }
 
 impl Mailbox {
     /// Notes that a process takes a message that may wait. A guest's has no `holder`, since it may be retracted.
     pub fn note_kept(&mut self, holder: Option<u32>, id: MessageId, to: Recipient, text: String) {
-        self.letters.insert(text, Letter { id, to, holder, is_shown: false });
-    }
-
-    /// Notes the names that somebody had before and after a rename.
-    pub fn note_renamed(&mut self, id: PeerId, names: [&Name; 2]) {
-        self.other_names.extend(names.map(|name| (id, name.key())));
+        self.letters.insert(text, Letter { id, to, holder, times_shown: 0 });
     }
 
     /// Notes that a process starts from a disk that has all the writes of an earlier one.
@@ -66,18 +57,13 @@ impl Mailbox {
     /// Nobody wrote it, it is for somebody else, or the same attempt was shown there before.
     pub fn note_shown(&mut self, run: u32, shown_to: PeerId, private: &Private) -> Verdict {
         let letter = self.letters.get_mut(&private.text).ok_or_else(|| format!("nobody wrote {private:?}"))?;
-        let Recipient { id, name, role } = &letter.to;
-        let is_recipient = match role {
-            Role::Guest => Person::of(*id) == Person::of(shown_to),
-            Role::Member => *id == shown_to,
-            _ => {
-                *id == shown_to || name.key() == private.to.key() || self.other_names.contains(&(shown_to, name.key()))
-            }
-        };
+        let Recipient { id, role } = &letter.to;
+        // A guest has another id on each visit. Nobody is recognised by their name.
+        let is_recipient = if *role == Role::Guest { Person::of(*id) == Person::of(shown_to) } else { *id == shown_to };
         if !is_recipient {
             return Err(format!("waiting message: {private:?} is shown to {shown_to}, and is for {:?}", letter.to));
         }
-        letter.is_shown = true;
+        letter.times_shown += 1;
         if self.shown.insert((run, private.id)) { Ok(()) } else { Err(format!("{private:?} is shown twice")) }
     }
 
@@ -87,16 +73,22 @@ impl Mailbox {
     ///
     /// Nobody has shown it.
     pub fn note_delivered(&mut self, id: MessageId) -> Verdict {
-        let letter = self.letters.values_mut().find(|letter| letter.id == id && letter.is_shown);
+        let letter = self.letters.values_mut().find(|letter| letter.id == id && letter.times_shown > 0);
         letter.ok_or_else(|| format!("waiting message: {id} is delivered, and was not shown"))?.holder = None;
         Ok(())
     }
 
-    /// Notes that a process gives one up. Returns its recipient, who must have been revoked, since no run lasts a week.
+    /// Notes that a process gives one up. Returns its recipient if they have a lasting identity. They must then have been
+    /// revoked, since no run lasts a week.
     pub fn note_expired(&mut self, id: MessageId) -> Option<Person> {
         let letter = self.letters.values_mut().find(|letter| letter.id == id)?;
         letter.holder = None;
-        Some(Person::of(letter.to.id))
+        if letter.to.role.is_lasting() { Some(Person::of(letter.to.id)) } else { None }
+    }
+
+    /// Returns how often the message with a text was shown, under any id and by any process.
+    pub fn times_shown(&self, text: &str) -> usize {
+        self.letters.get(text).map_or(0, |letter| letter.times_shown)
     }
 
     /// Checks a process at rest, with the messages that wait there and the ids of everybody present.
@@ -118,19 +110,14 @@ impl Mailbox {
 
 #[cfg(test)]
 mod tests {
-    use group::Timestamp;
+    use group::{Name, Timestamp};
 
     use super::super::forged::{line, peer};
     use super::*;
 
     fn letter_to_bob() -> (Mailbox, Private) {
         let (mut mailbox, bob) = (Mailbox::default(), "bob".parse::<Name>().unwrap());
-        mailbox.note_kept(
-            Some(1),
-            line(1),
-            Recipient { id: peer(2), name: bob.clone(), role: Role::Member },
-            "hi".into(),
-        );
+        mailbox.note_kept(Some(1), line(1), Recipient { id: peer(2), role: Role::Member }, "hi".into());
         let (from, sent_at) = ("alice".parse().unwrap(), Timestamp::from_millis(0));
         (mailbox, Private { id: line(1), from, from_id: peer(1), to: bob, text: "hi".into(), sent_at })
     }

@@ -186,7 +186,6 @@ impl Invariants {
                 let history = log.lineage().at(was.number()).filter(|_| !begins_anew);
                 self.logs.causes.note_unconfirmed(run, *id, *was, history)?;
             }
-            Event::Renamed { id, from, to } => self.mailbox.note_renamed(*id, [from, to]),
             Event::Left { id, .. } => self.privates.note_lost(run, *id, now),
             Event::Entry(entry) => self.services.note_entry(log.lineage(), entry.index.number(), entry.id),
             Event::Alarm(what) => return Err(format!("an alarm: {what}")),

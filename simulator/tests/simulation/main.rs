@@ -16,6 +16,7 @@ mod hostile;
 mod laptops;
 mod large;
 mod locks;
+mod mail;
 mod mutations;
 mod observers;
 mod paging;

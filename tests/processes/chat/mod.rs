@@ -15,6 +15,7 @@ mod records;
 mod retention;
 mod rooms;
 mod search;
+mod second_copies;
 mod since;
 mod space;
 mod streaming;

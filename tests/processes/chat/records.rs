@@ -141,7 +141,7 @@ fn first_message(reader: &Visitor) -> Value {
     reader.follow_as_device().until("a private message", |event| event["event"] == "private").1
 }
 
-fn is_on_disk(mesh: &Cluster, host: &str, text: &str) -> bool {
+pub(super) fn is_on_disk(mesh: &Cluster, host: &str, text: &str) -> bool {
     let mut files = ["history.db", "history.db-wal"].iter().flat_map(|file| fs::read(mesh.path(host).join(file)));
     files.any(|bytes| String::from_utf8_lossy(&bytes).contains(text))
 }

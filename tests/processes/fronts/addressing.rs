@@ -30,9 +30,8 @@ fn a_message_for_an_author_of_long_ago_waits_for_that_identity() {
 
     let bob = mesh.start(saved(&mesh, &home, "Bob"));
     place_of(bob, &bob.say("hello"));
-    for name in ["cy", "dan"] {
-        assert_eq!(keep(bob, name, "I do")["state"], "waiting");
-    }
+    assert_eq!(keep(bob, "cy", "I do")["state"], "waiting");
+    assert!(keep(bob, "dan", "I do").text("message").contains("could not be told from a namesake"));
     assert_eq!(keep(bob, "eve", "I do")["message"], "eve was removed from the group: nothing was sent");
     assert_eq!(keep(bob, "nobody", "I do")["code"], "unknown_member");
     bob.leave();
@@ -49,8 +48,6 @@ fn a_message_for_an_author_of_long_ago_waits_for_that_identity() {
     assert_eq!(first_private(mesh.peer("cy")), "who are you?");
     mesh.peer("cy").leave();
     assert_eq!(first_private(mesh.start(saved(&mesh, &home, "cy"))), "I do");
-    // A member without a data directory has nothing but its name.
-    assert_eq!(first_private(mesh.join("dan")), "I do");
 }
 
 #[test]
@@ -102,62 +99,23 @@ fn a_message_for_a_removed_member_keeps_nobody_from_leaving() {
 }
 
 #[test]
-fn a_message_waits_for_a_gateway_client_whose_last_visit_its_author_missed() {
+fn nothing_waits_for_a_gateway_client_whether_or_not_its_author_has_met_them() {
     let mut mesh = Cluster::empty();
-    let home = tempfile::tempdir().unwrap();
     mesh.start(mesh.launch("ana").with("--gateway", 0));
-    for text in ["never met", "met before a new guest URL"] {
-        let ana = mesh.peer("ana");
-        let mut gus = Client::join(ana, "gus");
-        gus.send(MESSAGE, text);
-        ana.hears(text);
-        disconnect(gus, ana);
-
-        let bob = mesh.start(saved(&mesh, &home, "Bob").with("--web", 0));
-        bob.hears(text);
-        assert_eq!(keep(bob, "gus", "welcome back")["state"], "waiting", "{text}");
-        let mut gus = Client::join(mesh.peer("ana"), "gus");
-        gus.hears(DIRECT, "[Bob -> you] welcome back");
-        let bob = mesh.peer("Bob");
-        disconnect(gus, bob);
-        assert!(bob.ask(json!({"do": "web", "new": true})).is("reply"));
-        bob.leave();
-    }
-}
-
-#[test]
-fn a_client_gets_nothing_that_may_be_meant_for_a_forgotten_guest() {
-    let mut mesh = Cluster::empty();
-    let home = tempfile::tempdir().unwrap();
-    mesh.start(mesh.launch("ana").with("--gateway", 0).with("--web", 0));
-    mesh.start(saved(&mesh, &home, "Bob")).ready();
-    let client = Client::join(mesh.peer("ana"), "gus");
-    mesh.peer("Bob").meets("gus");
-    disconnect(client, mesh.peer("Bob"));
-    mesh.peer("Bob").leave();
-
     let ana = mesh.peer("ana");
-    let as_on_the_page = json!({"do": "say", "text": "what is my grade?", "key": "ab".repeat(16)});
-    Visitor::owner(ana).user("gus").act(&as_on_the_page.to_string());
-    ana.hears("what is my grade?");
-    assert!(ana.ask(json!({"do": "web", "new": true})).is("reply"));
-    eventually("the guest has left", || ana.members().len() == 1);
-    // Whether or not Bob has heard of the new URL, the guest's host cannot vouch for a client once it is gone.
-    mesh.start(saved(&mesh, &home, "Bob")).hears("what is my grade?");
-    mesh.peer("ana").leave();
-    mesh.agree();
+    let mut gus = Client::join(ana, "gus");
+    gus.send(MESSAGE, "hello");
+    ana.hears("hello");
+    assert_eq!(keep(ana, "gus", "while here")["state"], "delivered");
+    gus.hears(DIRECT, "[ana -> you] while here");
+    disconnect(gus, ana);
 
-    let assert_refused = |bob: &Peer| {
-        let refusal = keep(bob, "gus", "a C");
-        assert!(refusal.is("error") && refusal.text("message").contains("give an id"), "{refusal:?}");
-    };
-    assert_refused(mesh.peer("Bob"));
-    // A restart does not show a message from that far back.
-    flood(mesh.peer("Bob"), "chatter", 450);
-    mesh.peer("Bob").leave();
-    let bob = mesh.start(saved(&mesh, &home, "Bob"));
-    bob.ready();
-    assert_refused(bob);
+    mesh.join("Bob").hears("hello");
+    for author in mesh.live() {
+        let refusal = keep(author, "gus", "welcome back");
+        assert_eq!(refusal["code"], "unknown_member");
+        assert!(refusal.text("message").contains("could not be told from a namesake"), "{refusal:?}");
+    }
 }
 
 #[test]

@@ -127,7 +127,7 @@ fn a_likely_private_answer_goes_public_only_after_a_warning() {
 #[test]
 fn leaving_asks_first_while_a_private_message_waits() {
     for keys in ["@exit\n", "\x03", "\x04"] {
-        let mesh = Cluster::of(["Alice", "Carol"]);
+        let mesh = alice_and_carol();
         let mut bob = waiting_for_carol(&mesh, &mesh.through_first("Bob"));
         for lines in [&["are lost", "to Carol", "leave anyway", "Bob> "][..], &["now lost", "to Carol"]] {
             bob.send(keys).unwrap();
@@ -140,7 +140,7 @@ fn leaving_asks_first_while_a_private_message_waits() {
 
 #[test]
 fn a_signal_names_the_messages_that_wait_for_the_next_start() {
-    let mut mesh = Cluster::of(["Alice", "Carol"]);
+    let mut mesh = alice_and_carol();
     let home = tempfile::tempdir().unwrap();
     let launch = mesh.through_first("Bob").with("--data-dir", home.path().join("bob").display());
     let mut bob = waiting_for_carol(&mesh, &launch);
@@ -150,7 +150,7 @@ fn a_signal_names_the_messages_that_wait_for_the_next_start() {
     let mut bob = open(&launch);
     bob.send_line("@exit").unwrap();
     bob.exp_string("until you start again").unwrap();
-    assert_eq!(first_private(mesh.join("Carol")), "psst");
+    assert_eq!(first_private(mesh.start(mesh.on_disk("Carol"))), "psst");
     bob.exp_string("is delivered to Carol").unwrap();
     assert!(!leave(bob).contains("undelivered"));
 }
@@ -233,6 +233,13 @@ fn asked_by_alice(mesh: &Cluster) -> PtySession {
     whisper(mesh.peer("Alice"));
     expect(&mut bob, &["/r TEXT answers Alice privately"]);
     bob
+}
+
+/// Carol has a data directory, so that messages wait for her.
+fn alice_and_carol() -> Cluster {
+    let mut mesh = Cluster::of(["Alice"]);
+    mesh.start(mesh.on_disk("Carol")).ready();
+    mesh
 }
 
 fn waiting_for_carol(mesh: &Cluster, launch: &Launch) -> PtySession {

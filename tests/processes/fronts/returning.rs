@@ -51,6 +51,28 @@ fn a_key_deletes_only_the_private_messages_that_are_on_the_screen() {
 }
 
 #[test]
+fn a_message_that_is_taller_than_the_screen_can_be_read_again_after_a_restart() {
+    let home = tempfile::tempdir().unwrap();
+    let mesh = group(home.path(), true);
+    let alice = mesh.peer("Alice");
+    let launch = with_disk(&mesh, "Bob", home.path());
+    let mut bob = Screen::open(&launch);
+    alice.meets("Bob");
+    let steps: Vec<_> = (1..=60).map(|number| format!("step {number}.")).collect();
+    assert_eq!(alice.ask(json!({"do": "msg", "to": "Bob", "text": steps.join("\n")}))["delivered"], true);
+    bob.until_shows("step 60.");
+    bob.until_still();
+    bob.enter("/unread");
+    bob.until_shows("no private message or call is unread");
+    bob.leave();
+
+    let mut bob = Screen::open(&launch);
+    assert!(!bob.until_still().contains("step 60."));
+    bob.enter("/unread");
+    bob.until("it is shown as read", |screen| screen.contains("step 60.") && screen.contains("no private message"));
+}
+
+#[test]
 fn a_call_that_is_retracted_or_corrected_does_not_come_back_as_it_was() {
     let mesh = Cluster::of(["Alice"]);
     let alice = mesh.peer("Alice");

@@ -22,7 +22,8 @@ fn the_prompt_is_the_name() {
 
 #[test]
 fn a_person_mentions_replies_retracts_and_writes_to_somebody_who_is_away() {
-    let mut mesh = Cluster::of(["Alice", "Carol"]);
+    let mut mesh = Cluster::of(["Alice"]);
+    mesh.start(mesh.on_disk("Carol")).ready();
     let (alice, mut bob) = (mesh.peer("Alice"), terminal(&mesh.through_first("Bob")));
     bob.exp_string("Bob> ").unwrap();
     bob.send_line("@alice can you look?").unwrap();
@@ -37,7 +38,7 @@ fn a_person_mentions_replies_retracts_and_writes_to_somebody_who_is_away() {
     bob.exp_string("Carol is leaving").unwrap();
     bob.send_line("@msg carol psst").unwrap();
     bob.exp_string("waiting: ").unwrap();
-    mesh.join("Carol").wait("the message", |event| event.is("private"));
+    mesh.start(mesh.on_disk("Carol")).wait("the message", |event| event.is("private"));
     bob.exp_string("is delivered to Carol").unwrap();
 }
 

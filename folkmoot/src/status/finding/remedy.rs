@@ -61,8 +61,6 @@ impl FindingKind {
             Self::UnknownCallee => people::UNKNOWN_CALLEE,
             Self::NoPager => people::NO_PAGER,
             Self::SolePager => people::SOLE_PAGER,
-            Self::SoleKeeper => people::SOLE_KEEPER,
-            Self::NoKeeper => people::NO_KEEPER,
             Self::MixedPaging => people::MIXED_PAGING,
             Self::AlertsFull => people::ALERTS_FULL,
             Self::NotifyFailed | Self::PagingFailed => people::COMMAND_FAILED,
@@ -221,8 +219,6 @@ mod people {
         "start a host with --notify-person CMD, or with `--notify-person true` if nobody wants pages any more";
     pub(super) const SOLE_PAGER: &str =
         "give another host the same --notify-person, or nobody is paged while the only such host is down";
-    pub(super) const SOLE_KEEPER: &str = "give another host a --data-dir, and a --web page that people can reach";
-    pub(super) const NO_KEEPER: &str = "give a host a --data-dir, and a --web page that people can reach";
     pub(super) const MIXED_PAGING: &str =
         "restart those members with the same value, or the repeat of an alert and the news of its end may page nobody";
     pub(super) const ALERTS_FULL: &str =

@@ -91,6 +91,10 @@ impl DirectMessages {
         self.is_attended = is_attended;
     }
 
+    pub(super) fn is_attended(&self) -> bool {
+        self.is_attended
+    }
+
     /// Treats messages to this member itself like those to its other users: each waits for `handle_handed`.
     pub(super) fn defer_receipts(&mut self) {
         self.defers_receipts = true;

@@ -184,7 +184,7 @@ impl Engine {
     }
 
     /// Returns true if the hello of a reachable peer shows that it cannot follow to level 4.
-    fn is_known_as_older(&self, peer: PeerId) -> bool {
+    pub(in crate::group) fn is_known_as_older(&self, peer: PeerId) -> bool {
         self.layers.versions.understood_by(peer).is_some_and(|level| level < Level::FOUR)
     }
 

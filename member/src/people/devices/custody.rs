@@ -1,6 +1,6 @@
 //! The messages by which a sender's member leaves a private message with other members, and asks what has become of it.
 //!
-//! Each guest has a *record* with their private messages, of which some members hold copies. Suppose that Ben writes to
+//! Each person has a *record* with their private messages, of which some members hold copies. Suppose that Ben writes to
 //! Ana while she is away, and then closes his laptop. His member has *deposited* the message in her record at other
 //! members, so she still gets it. When he is back, his member asks them whether she has:
 //!
@@ -33,6 +33,8 @@ pub(in crate::people) enum Message {
     Answer(Vec<(MessageId, Custody)>),
     /// The recipient's record has no room for this message. The member that serves them sends it in place of a receipt.
     Full(MessageId),
+    /// This recipient has had the message from its sender, but runs version 0.1.6 and cannot note that in its record.
+    Withdraw(Person, MessageId),
 }
 
 /// What has become of a deposit. A sender never learns whether it was read.
@@ -67,5 +69,6 @@ mod tests {
         let layout = ((1_u32, vec![([3_u8; 6], id)]), (2_u32, vec![(id, 0_u32), (id, 1), (id, 2)]));
         assert_eq!(encode(&messages).unwrap(), encode(&layout).unwrap());
         assert_eq!(encode(&Message::Full(id)).unwrap(), encode(&(3_u32, id)).unwrap());
+        assert_eq!(encode(&Message::Withdraw(Person([3; 6]), id)).unwrap(), encode(&(4_u32, [3_u8; 6], id)).unwrap());
     }
 }

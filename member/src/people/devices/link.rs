@@ -132,7 +132,12 @@ impl Link {
 
     /// Returns true if the peer has acknowledged the present version of our copy.
     pub(super) fn has_all_of(&self, record: &PersonalRecord) -> bool {
-        record.version() <= self.acked
+        self.has_version(record.version())
+    }
+
+    /// Returns true if the peer has acknowledged everything through a version of our copy.
+    pub(super) fn has_version(&self, version: u64) -> bool {
+        version <= self.acked
     }
 
     /// Returns true if the peer relies on this member to keep its copy.

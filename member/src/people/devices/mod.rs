@@ -9,11 +9,15 @@
 //! record, which reaches the laptop, and through B's copy the phone. Ben hears that it is delivered once it is on A's
 //! disk and either device has it.
 //!
+//! A member with a data directory has a record too. Its [`owner`] never moves, and has no devices.
+//!
 //! This file takes the inputs, and holds back each answer until the disk has the change that it confirms. It then
 //! *reviews* the guests whose records have changed, which has each [`Replica`](replica::Replica) do what is due.
 
 pub(super) mod custody;
 mod link;
+mod own_record;
+mod owner;
 mod record;
 mod replica;
 mod report;
@@ -23,14 +27,16 @@ mod table;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use chat::{Guest, Person, Record};
+use chat::{Chat, Person};
 use group::extension::Extension;
-use group::{Direct, Now, Timestamp};
+use group::{Direct, Group, Now, Timestamp};
 use history::MessageId;
 use overlay::PeerId;
 
 use self::custody::Custody;
 use self::link::{Ack, Message, ReplicaStatus};
+pub(crate) use self::own_record::Stage;
+pub(crate) use self::owner::Owner;
 use self::record::PersonalRecord;
 pub(crate) use self::standby::keepers;
 use self::table::ReplicaTable;
@@ -41,6 +47,7 @@ use crate::fixed_voters::FixedVoters;
 use crate::holdback;
 use crate::output::Output;
 use crate::personal::{Changes, Device, Entry, EntryState, Marks, Report};
+use crate::setup::Setup;
 
 /// The time between two reviews of a record that waits for something.
 const TICK: Duration = Duration::from_millis(500);
@@ -51,6 +58,8 @@ const EXPIRY_INTERVAL: Duration = Duration::from_secs(60);
 #[derive(Clone, Debug)]
 pub(crate) struct Devices {
     has_disk: bool,
+    /// True if guests' private messages go to their records. Otherwise they go to the driver, like any user's.
+    serves_guests: bool,
     table: ReplicaTable,
     /// The voters for which the standbys were chosen.
     fixed_voters: FixedVoters,
@@ -85,10 +94,11 @@ enum Answer {
 }
 
 impl Devices {
-    pub(super) fn new(rows: &[Record], has_disk: bool, seed: u64, now: Instant) -> Self {
+    pub(super) fn new(setup: &Setup, has_disk: bool, seed: u64, now: Instant) -> Self {
         Self {
             has_disk,
-            table: ReplicaTable::restore(rows, seed),
+            serves_guests: setup.serves_devices,
+            table: ReplicaTable::restore(&setup.records, seed),
             fixed_voters: FixedVoters::default(),
             waiting: BTreeSet::new(),
             tick_at: None,
@@ -150,11 +160,20 @@ impl Devices {
     pub(super) fn deposit(&mut self, entry: Entry, from: PeerId, cx: &Context<'_>) {
         let person = cx.chat.guests().current(Person::of(entry.to_id));
         let wire_id = entry.id;
-        let is_served = record_owner(person, cx).is_some();
+        let is_served = Owner::find(person, cx.chat, cx.group).is_some();
         let id = if is_served { self.table.accept(person, entry, cx.now.wall) } else { None };
         if from != cx.me() {
             self.unsynced.push(PendingAnswer { person, to: from, answer: Answer::Deposit { wire_id, id } });
         }
+    }
+
+    /// Erases a deposit that its recipient has got without this record.
+    pub(super) fn withdraw(&mut self, reader: Person, id: MessageId, now: Timestamp) {
+        let Some(entry) = self.table.record(reader).and_then(|record| record.received(id)) else { return };
+        let mut tombstone = entry.clone();
+        tombstone.consume();
+        let (replica, log) = self.table.open(reader);
+        replica.record.insert(tombstone, log, now);
     }
 
     /// Notes a private message from a guest, for their other devices.
@@ -188,10 +207,10 @@ impl Devices {
     /// Takes a message from another member. Returns true if it was from a copy of a record.
     pub(super) fn handle_envelope(&mut self, extension: &Extension, cx: &mut Context<'_>) -> bool {
         let Some((from, (person, message))) = envelope::read(extension, TAG_DEVICES) else { return false };
-        // The two members disagree on whether this guest exists. The sender tries again until gossip has settled that.
-        let Some(guest) = record_owner(person, cx) else { return true };
+        // The two members disagree on whether this person exists. The sender tries again until gossip has settled that.
+        let Some(owner) = Owner::find(person, cx.chat, cx.group) else { return true };
         let is_standby = matches!(message, Message::Update(ReplicaStatus { wants_standby: true, .. }, _));
-        let wants_copy = guest.home == cx.me() || is_standby || self.table.replicas.contains_key(&person);
+        let wants_copy = owner.home == cx.me() || is_standby || self.table.replicas.contains_key(&person);
         if !wants_copy {
             if matches!(message, Message::Update(..)) {
                 envelope::send(vec![from], TAG_DEVICES, &(person, Message::Unsubscribe), cx.outbox);
@@ -199,7 +218,7 @@ impl Devices {
             return true;
         }
         let (replica, log) = self.table.open(person);
-        if let Some(ack) = replica.handle_message(from, message, &guest, log, cx) {
+        if let Some(ack) = replica.handle_message(from, message, &owner, log, cx) {
             self.unsynced.push(PendingAnswer { person, to: from, answer: Answer::Ack(ack) });
         }
         // Unread messages that another member has taken stay even beyond the limit, because they count as delivered.
@@ -230,7 +249,7 @@ impl Devices {
                         cx.group.handle_handed(to, wire_id, false);
                     } else {
                         let (replica, _) = self.table.open(person);
-                        replica.await_delivery(to, wire_id, id);
+                        replica.await_delivery(to, wire_id, id, cx.now.instant);
                     }
                 }
             }
@@ -270,8 +289,8 @@ impl Devices {
     pub(crate) fn leave(&mut self, cx: &mut Context<'_>) {
         self.poll(cx);
         for (person, replica) in &self.table.replicas {
-            if let Some(guest) = record_owner(*person, cx) {
-                replica.flush(&guest, cx);
+            if let Some(owner) = Owner::find(*person, cx.chat, cx.group) {
+                replica.flush(&owner, cx);
             }
         }
     }
@@ -282,6 +301,16 @@ impl Devices {
             return self.tick_at;
         }
         if self.table.replicas.is_empty() { None } else { Some(self.expire_at) }
+    }
+
+    /// Returns true if a user is a guest whose private messages go to their record, and not to the driver.
+    pub(crate) fn serves(&self, user: PeerId, chat: &Chat) -> bool {
+        self.serves_guests && chat.is_guest(Person::of(user))
+    }
+
+    /// Returns true if a message to a user or a member can be deposited in their record.
+    pub(crate) fn is_recipient(&self, id: PeerId, chat: &Chat, group: &Group) -> bool {
+        Owner::find(Person::of(id), chat, group).is_some_and(|owner| owner.is_member || self.serves_guests)
     }
 
     /// Returns the changes of a guest's record after a version, if this member has a copy.
@@ -336,7 +365,7 @@ impl Devices {
         // until this member has caught up with them.
         let has_facts = holdback::has_facts(cx.chat, cx.group);
         let has_account = cx.chat.guests().has_had_account(person);
-        if has_facts || has_account {
+        if has_account || (has_facts && cx.chat.is_guest(person)) {
             replica.record.set_plain_guest(!has_account, log, cx.now.wall);
         }
 
@@ -346,14 +375,18 @@ impl Devices {
         let can_delete;
         if let Some(guest) = cx.chat.guests().get(person) {
             needs_tick = replica.poll(&guest, log, cx);
-            can_delete = replica.is_spare(&guest, self.has_disk, cx);
+            can_delete = replica.is_spare(&Owner::of_guest(&guest), self.has_disk, cx);
         } else {
-            // The person cannot sign in. But a lapsed account can still be renewed, so its record keeps a second copy.
+            // The person cannot sign in. But they may be a member, or a lapsed account that can still be renewed.
             replica.refuse_placements(cx);
-            if let Some(lapsed) = cx.chat.guests().lapsed(person) {
-                needs_tick = replica.replicate(&lapsed, log, cx);
+            let owner = Owner::find(person, cx.chat, cx.group);
+            if let Some(owner) = &owner {
+                needs_tick = replica.replicate(owner, log, cx);
             }
-            can_delete = successor.is_some() || (has_facts && cx.chat.guests().is_gone(person));
+            can_delete = match owner {
+                Some(owner) if owner.is_member => replica.is_spare(&owner, self.has_disk, cx),
+                _ => successor.is_some() || (has_facts && cx.chat.guests().is_gone(person)),
+            };
         }
 
         if needs_tick || !has_facts {
@@ -374,10 +407,4 @@ impl Devices {
         }
         former.record.delete(&mut self.table.log);
     }
-}
-
-/// Returns the guest to whom a record belongs, even if that is an account whose sign-in link has lapsed.
-pub(super) fn record_owner(person: Person, cx: &Context<'_>) -> Option<Guest> {
-    let guests = cx.chat.guests();
-    guests.get(person).or_else(|| guests.lapsed(person))
 }

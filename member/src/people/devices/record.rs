@@ -1,4 +1,4 @@
-//! One member's copy of one guest's *record*: the private messages that they have sent and received, and their *marks*,
+//! One member's copy of one person's *record*: the private messages that they have sent and received, and their *marks*,
 //! which say how far they have read and what they have muted.
 //!
 //! Copies at different members merge in any order. A message that is inserted twice stays one, and its furthest state
@@ -214,7 +214,7 @@ impl PersonalRecord {
     /// Returns true if another unread message fits, once all that are not unread have been dropped.
     pub(super) fn has_room_for(&self, new: &Entry) -> bool {
         // A repeat takes no further room.
-        if self.entries().any(|entry| entry.is_same(new)) {
+        if self.find(new).is_some() {
             return true;
         }
         let fits_record = used_by(self.unread().chain([new])) <= 1.0;
@@ -274,6 +274,17 @@ impl PersonalRecord {
         self.index_of_received(id).map(|at| &self.slots[at].entry)
     }
 
+    /// Returns the entry that another one repeats.
+    pub(super) fn find(&self, repeat: &Entry) -> Option<&Entry> {
+        self.entries().find(|entry| entry.is_same(repeat))
+    }
+
+    /// Returns the first entry that was added after a version, and the version at which it was.
+    pub(super) fn first_added_after(&self, version: u64) -> Option<(&Entry, u64)> {
+        let slot = self.slots.get(self.slots.partition_point(|slot| slot.added <= version))?;
+        Some((&slot.entry, slot.added))
+    }
+
     pub(super) fn unread(&self) -> impl Iterator<Item = &Entry> {
         self.entries().filter(|entry| self.is_unread(entry))
     }
@@ -285,6 +296,11 @@ impl PersonalRecord {
 
     pub(super) fn has_messages(&self) -> bool {
         !self.slots.is_empty()
+    }
+
+    /// Returns true if there is any message that is no tombstone.
+    pub(super) fn has_text(&self) -> bool {
+        self.entries().any(|entry| !entry.is_tombstone())
     }
 
     /// Returns true if the record is worth a second copy at another member. A plain guest's marks alone are not.

@@ -1,5 +1,4 @@
-//! This member's part in serving one guest: their devices here, its copy of their record, and its links to
-//! other copies.
+//! This member's part in keeping one person's record: its copy, its links to other copies, and a guest's devices here.
 //!
 //! A guest's *record* has their private messages and read marks. One member, their *home*, receives those messages.
 //! Every other member with a copy exchanges all changes with the home, and each also keeps one [standby] supplied, so
@@ -18,6 +17,7 @@ use history::MessageId;
 use overlay::PeerId;
 
 use super::link::{Ack, Link, Message, ReplicaStatus};
+use super::owner::Owner;
 use super::record::{ChangeLog, Delta, PersonalRecord};
 use super::standby;
 use crate::envelope::{self, TAG_DEVICES};
@@ -27,6 +27,10 @@ use crate::personal::{Device, EntryState};
 
 /// The longest that a device which has just connected waits to hear from a reachable home. It works without that.
 const PLACE_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The longest that a sender's receipt waits for the standby to have the message. A slow second disk must not hold up a
+/// conversation, in which each message waits for the receipt of the one before.
+const STANDBY_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The least time between two attempts to become the home, while members disagree about who is reachable.
 const CLAIM_INTERVAL: Duration = Duration::from_secs(1);
@@ -62,6 +66,9 @@ struct PendingReceipt {
     sender: PeerId,
     /// The message's id in the record. If it repeats an earlier one, that is not the id under which it was sent.
     id: MessageId,
+    /// A version of the record that has the message, and the time until which the standby may take to acknowledge that.
+    version: u64,
+    standby_deadline: Instant,
     is_answered: bool,
 }
 
@@ -76,7 +83,7 @@ struct Placement {
 /// Everything from which a [`ReplicaStatus`] is derived. When it changes, the peers must hear of that.
 #[derive(Clone, PartialEq, Eq, Debug)]
 struct Announced {
-    guest: Guest,
+    owner: Owner,
     has_device: bool,
     standby: Option<PeerId>,
     outgoing_standby: Option<PeerId>,
@@ -110,8 +117,10 @@ impl Replica {
     }
 
     /// Has a sender told once a device has the message that they sent as `wire_id`, and that the record has as `id`.
-    pub(super) fn await_delivery(&mut self, sender: PeerId, wire_id: MessageId, id: MessageId) {
-        self.receipts.insert(wire_id, PendingReceipt { sender, id, is_answered: false });
+    pub(super) fn await_delivery(&mut self, sender: PeerId, wire_id: MessageId, id: MessageId, now: Instant) {
+        let version = self.record.version();
+        let standby_deadline = now + STANDBY_TIMEOUT;
+        self.receipts.insert(wire_id, PendingReceipt { sender, id, version, standby_deadline, is_answered: false });
     }
 
     /// Has the driver told whether the guest should move here, as soon as that is known.
@@ -139,7 +148,7 @@ impl Replica {
         &mut self,
         from: PeerId,
         message: Message,
-        guest: &Guest,
+        owner: &Owner,
         log: &mut ChangeLog,
         cx: &Context<'_>,
     ) -> Option<Ack> {
@@ -148,17 +157,17 @@ impl Replica {
                 let Delta { after, through, .. } = delta;
                 self.links.entry(from).or_default().handle_update(status, through);
                 self.merge(delta, log, cx);
-                let by = self.status_for(from, guest, cx);
+                let by = self.status_for(from, owner, cx);
                 // The caller sets `is_on_disk` when the outcome of the write is known.
                 Some(Ack { by, incarnation: status.incarnation, after, through, is_on_disk: false })
             }
             Message::Ack(ack) => {
-                self.handle_ack(from, ack, guest);
+                self.handle_ack(from, ack, owner);
                 None
             }
             Message::Unsubscribe => {
                 // The home must get the record even if it does not know yet that it is the home.
-                if from != guest.home {
+                if from != owner.home {
                     self.links.remove(&from);
                 }
                 None
@@ -168,7 +177,7 @@ impl Replica {
 
     /// Does all that is due. Returns true if it must be polled again after some time.
     pub(super) fn poll(&mut self, guest: &Guest, log: &mut ChangeLog, cx: &mut Context<'_>) -> bool {
-        let is_replicating = self.replicate(guest, log, cx);
+        let is_replicating = self.replicate(&Owner::of_guest(guest), log, cx);
         if !self.devices.is_empty() && self.reported_version < self.record.version() {
             self.reported_version = self.record.version();
             cx.outbox.push_back(Output::RecordChanged(guest.person));
@@ -179,40 +188,40 @@ impl Replica {
     }
 
     /// Keeps the other copies up to date. Returns true if it must be called again after some time.
-    pub(super) fn replicate(&mut self, guest: &Guest, log: &mut ChangeLog, cx: &mut Context<'_>) -> bool {
-        let awaits_standby = self.choose_standby(guest, cx);
-        let is_sending = self.send_changes(guest, log, cx);
+    pub(super) fn replicate(&mut self, owner: &Owner, log: &mut ChangeLog, cx: &mut Context<'_>) -> bool {
+        let awaits_standby = self.choose_standby(owner, cx);
+        let is_sending = self.send_changes(owner, log, cx);
         awaits_standby || is_sending
     }
 
     /// Sends the standby all that it may lack, without waiting for an acknowledgement between deltas.
-    pub(super) fn flush(&self, guest: &Guest, cx: &mut Context<'_>) {
+    pub(super) fn flush(&self, owner: &Owner, cx: &mut Context<'_>) {
         let Some(peer) = self.standby else { return };
         let Some(link) = self.links.get(&peer) else { return };
         for delta in link.unacknowledged(&self.record) {
-            let update = Message::Update(self.status_for(peer, guest, cx), delta);
-            envelope::send(vec![peer], TAG_DEVICES, &(guest.person, update), cx.outbox);
+            let update = Message::Update(self.status_for(peer, owner, cx), delta);
+            envelope::send(vec![peer], TAG_DEVICES, &(owner.person, update), cx.outbox);
         }
     }
 
     /// Returns true if this copy can be deleted: nothing here needs it, and all of it is as safe at the home.
-    pub(super) fn is_spare(&self, guest: &Guest, has_disk: bool, cx: &Context<'_>) -> bool {
+    pub(super) fn is_spare(&self, owner: &Owner, has_disk: bool, cx: &Context<'_>) -> bool {
         let is_in_use = !self.devices.is_empty() || !self.placements.is_empty();
         let is_standby = self.links.iter().any(|(peer, link)| link.wants_standby() && cx.peers.contains(peer));
         if is_in_use || is_standby {
             return false;
         }
         let has_nothing_to_lose = self.record.is_empty() && self.links.is_empty();
-        if !has_nothing_to_lose && !self.is_safe_at_home(guest, has_disk, cx) {
+        if !has_nothing_to_lose && !self.is_safe_at_home(owner, has_disk, cx) {
             return false;
         }
-        // The guest's other devices must hear what becomes of a message of theirs that waits in this member's mailbox.
-        cx.chat.kept(guest.person).iter().all(|kept| kept.state != KeptState::Waiting)
+        // A guest's other devices must hear what becomes of a message of theirs that waits in this member's mailbox.
+        owner.is_member || cx.chat.kept(owner.person).iter().all(|kept| kept.state != KeptState::Waiting)
     }
 
-    fn is_safe_at_home(&self, guest: &Guest, has_disk: bool, cx: &Context<'_>) -> bool {
-        let Some(home) = self.links.get(&guest.home) else { return false };
-        let is_reachable = cx.peers.contains(&guest.home);
+    fn is_safe_at_home(&self, owner: &Owner, has_disk: bool, cx: &Context<'_>) -> bool {
+        let Some(home) = self.links.get(&owner.home) else { return false };
+        let is_reachable = cx.peers.contains(&owner.home);
         let is_less_durable = has_disk && home.is_volatile();
         is_reachable && home.has_all_of(&self.record) && !is_less_durable
     }
@@ -233,10 +242,10 @@ impl Replica {
         }
     }
 
-    fn handle_ack(&mut self, from: PeerId, ack: Ack, guest: &Guest) {
+    fn handle_ack(&mut self, from: PeerId, ack: Ack, owner: &Owner) {
         // The home's acknowledgement lets this member delete its copy. So it counts only if the home knows itself as
         // such, or two members could each leave the record to the other.
-        if from == guest.home && ack.by.home_at != Some(guest.version) {
+        if from == owner.home && ack.by.home_at != Some(owner.version) {
             return;
         }
         if ack.incarnation == self.incarnation
@@ -248,7 +257,13 @@ impl Replica {
 
     /// Tells the senders of messages that a device has them, or that this member cannot deliver them.
     fn send_receipts(&mut self, guest: &Guest, cx: &mut Context<'_>) {
+        let standby = self.standby.and_then(|peer| self.links.get(&peer));
         for (wire_id, receipt) in &mut self.receipts {
+            // The sender deletes its copy when it hears of the delivery, so the second one should exist by then.
+            let lacks_second_copy = standby.is_some_and(|link| !link.has_version(receipt.version));
+            if lacks_second_copy && cx.now.instant < receipt.standby_deadline {
+                continue;
+            }
             let is_delivered = match self.record.received(receipt.id) {
                 Some(entry) if entry.state >= EntryState::Delivered => true,
                 // A device may yet take it.
@@ -263,14 +278,17 @@ impl Replica {
     }
 
     /// Keeps or replaces the standby. Returns true while one is needed and may yet be found.
-    fn choose_standby(&mut self, guest: &Guest, cx: &Context<'_>) -> bool {
-        if !self.record.needs_standby() {
+    fn choose_standby(&mut self, owner: &Owner, cx: &Context<'_>) -> bool {
+        // A program gets each message at once, so its member's record has only tombstones, which nobody else needs.
+        let is_own = owner.is_member && owner.home == cx.me();
+        let needs_standby = if is_own { self.record.has_text() } else { self.record.needs_standby() };
+        if !needs_standby {
             self.standby = None;
             self.outgoing_standby = None;
             return false;
         }
         let previous = self.standby;
-        self.standby = standby::choose(previous, guest.home, |peer| self.links.contains_key(peer), cx);
+        self.standby = standby::choose(previous, owner, |peer| self.links.contains_key(peer), cx);
 
         let link = self.standby.and_then(|peer| self.links.get(&peer));
         let has_stored_all = link.is_some_and(|link| link.has_all_of(&self.record) && !link.is_volatile());
@@ -282,14 +300,13 @@ impl Replica {
             let mut former = self.outgoing_standby.into_iter().chain(previous);
             self.outgoing_standby = former.find(|&peer| Some(peer) != self.standby && standby::is_eligible(peer, cx));
         }
-        // A member that has just joined announces its web page before its disk has the history, so it qualifies later.
-        self.standby.is_none() && cx.chat.pages().keys().any(|peer| cx.peers.contains(peer))
+        self.standby.is_none() && standby::is_expected(cx)
     }
 
     /// Sends a delta to the home, the standby and each subscriber. Returns true while a reachable one lacks anything.
-    fn send_changes(&mut self, guest: &Guest, log: &mut ChangeLog, cx: &mut Context<'_>) -> bool {
+    fn send_changes(&mut self, owner: &Owner, log: &mut ChangeLog, cx: &mut Context<'_>) -> bool {
         let current = Announced {
-            guest: guest.clone(),
+            owner: *owner,
             has_device: !self.devices.is_empty(),
             standby: self.standby,
             outgoing_standby: self.outgoing_standby,
@@ -306,13 +323,16 @@ impl Replica {
             self.links.retain(|peer, _| cx.peers.contains(peer));
         }
 
-        let peers: BTreeSet<_> = self.links.keys().copied().chain([guest.home]).chain(self.standby).collect();
+        let peers: BTreeSet<_> = self.links.keys().copied().chain([owner.home]).chain(self.standby).collect();
         let mut is_sending = false;
         for &peer in peers.intersection(cx.peers) {
-            let status = self.status_for(peer, guest, cx);
+            if !owner.admits(peer, cx.chat, cx.group) {
+                continue;
+            }
+            let status = self.status_for(peer, owner, cx);
             let link = self.links.entry(peer).or_default();
             if let Some(delta) = link.poll(&self.record, cx.now.instant) {
-                envelope::send(vec![peer], TAG_DEVICES, &(guest.person, Message::Update(status, delta)), cx.outbox);
+                envelope::send(vec![peer], TAG_DEVICES, &(owner.person, Message::Update(status, delta)), cx.outbox);
             }
             if !link.has_all_of(&self.record) {
                 is_sending = true;
@@ -354,10 +374,10 @@ impl Replica {
     }
 
     /// Returns what this member tells a peer about its copy.
-    fn status_for(&self, peer: PeerId, guest: &Guest, cx: &Context<'_>) -> ReplicaStatus {
+    fn status_for(&self, peer: PeerId, owner: &Owner, cx: &Context<'_>) -> ReplicaStatus {
         ReplicaStatus {
             incarnation: self.incarnation,
-            home_at: if guest.home == cx.me() { Some(guest.version) } else { None },
+            home_at: if owner.home == cx.me() { Some(owner.version) } else { None },
             has_device: !self.devices.is_empty(),
             wants_standby: self.standby == Some(peer) || self.outgoing_standby == Some(peer),
         }

@@ -1,16 +1,18 @@
-//! Chooses a record's *standby*: the member that keeps a second copy of a guest's private messages and read marks.
+//! Chooses a record's *standby*: the member that keeps a second copy of a person's private messages and read marks.
 //!
 //! A record should outlive one disk, yet private text should reach few members. So every member that holds a copy
-//! chooses one other, and prefers the guest's *home*, which is the member that serves them. For example, Ana's home A
+//! chooses one other, and prefers the person's *home*, which receives their messages. For example, Ana's home A
 //! chooses B, and B then chooses A. If A is lost for good, B chooses C, and there are two copies again.
 //!
-//! Only a member that serves a web page and has a working disk can be chosen. Guests can move to such a member, so it
-//! may see their records anyway.
+//! Only a *keeper* can be chosen: one of the group's servers, provided that its disk works. A server is a fixed voter, a
+//! spare, a headless member that is no observer, or a member whose web page guests can move to. So a colleague's laptop
+//! gets nobody else's messages.
 
 use chat::Chat;
 use group::Group;
 use overlay::PeerId;
 
+use super::owner::Owner;
 use crate::fixed_voters::FixedVoters;
 use crate::people::context::Context;
 
@@ -28,14 +30,14 @@ struct Preference {
 /// Keeps or replaces the `current` standby. Returns `None` if no reachable peer can be one.
 pub(super) fn choose(
     current: Option<PeerId>,
-    home: PeerId,
+    owner: &Owner,
     has_copy: impl Fn(&PeerId) -> bool,
     cx: &Context<'_>,
 ) -> Option<PeerId> {
     let fixed_voters = FixedVoters::of(cx.group);
-    let reachable = candidates(cx.chat, cx.group).filter(|peer| cx.peers.contains(peer));
+    let reachable = owner.keepers(cx.chat, cx.group).into_iter().filter(|peer| cx.peers.contains(peer));
     reachable.max_by_key(|&peer| Preference {
-        is_home: peer == home,
+        is_home: peer == owner.home,
         adds_voter: !fixed_voters.include_me() && fixed_voters.include(peer),
         is_current: Some(peer) == current,
         has_copy: has_copy(&peer),
@@ -44,22 +46,39 @@ pub(super) fn choose(
 
 /// Returns true if a peer could be chosen.
 pub(super) fn is_eligible(peer: PeerId, cx: &Context<'_>) -> bool {
-    cx.peers.contains(&peer) && candidates(cx.chat, cx.group).any(|candidate| candidate == peer)
+    cx.peers.contains(&peer) && keepers(cx.chat, cx.group).contains(&peer)
 }
 
-/// Returns the *keepers*: the members that can hold records. This member may be among them.
+/// Returns true if some peer may soon become a keeper. A member that has just joined announces its role and its web page
+/// before its disk has the history.
+pub(super) fn is_expected(cx: &Context<'_>) -> bool {
+    cx.peers.iter().any(|peer| has_servers_role(*peer, cx.group) || cx.chat.pages().contains_key(peer))
+}
+
+/// Returns the keepers in reach. This member may be among them.
 pub(crate) fn keepers(chat: &Chat, group: &Group) -> Vec<PeerId> {
-    candidates(chat, group).collect()
-}
-
-/// Returns the members to which guests can move, and whose disks work.
-fn candidates<'a>(chat: &'a Chat, group: &'a Group) -> impl Iterator<Item = PeerId> + 'a {
     let urls = chat.pages();
     // A web page on loopback serves only the person who runs that member, unless the whole group is on one machine.
     let is_one_machine =
         urls.values().all(|url| is_loopback(url)) && group.roster().all(|member| member.address.is_local());
-    let open_to_guests = urls.iter().filter(move |(_, url)| is_one_machine || !is_loopback(url));
-    open_to_guests.map(|(peer, _)| *peer).filter(|peer| group.has_working_disk(*peer))
+    let mut keepers = Vec::new();
+    for peer in group.reachable().chain([group.me().id]) {
+        let serves_guests = urls.get(&peer).is_some_and(|url| is_one_machine || !is_loopback(url));
+        if (serves_guests || has_servers_role(peer, group)) && group.has_working_disk(peer) {
+            keepers.push(peer);
+        }
+    }
+    // Every member should break a tie between keepers in the same way.
+    keepers.sort();
+    keepers
+}
+
+/// Returns true if this member or a reachable one is a server whether or not it has a web page, provided that it has a disk.
+fn has_servers_role(peer: PeerId, group: &Group) -> bool {
+    // Only its hello tells an observer from a spare.
+    let is_role_known = peer == group.me().id || group.has_hello_of(peer);
+    // With fixed voters, every member that has a disk and is no observer is a voter or a spare.
+    is_role_known && !group.is_observer(peer) && (group.charter().is_some() || group.is_headless(peer))
 }
 
 fn is_loopback(url: &str) -> bool {

@@ -123,6 +123,7 @@ fn keep_code(error: &KeepError) -> &'static str {
         | KeepError::Duplicated(_)
         | KeepError::Several(_)
         | KeepError::Lapsed(_)
+        | KeepError::NoLastingIdentity(_)
         | KeepError::Removed(_) => "unknown_member",
         KeepError::Ended(_) => "left",
         _ => "quota",
@@ -217,7 +218,10 @@ fn edit_code(error: &EditError) -> &'static str {
 fn account_code(error: &AccountError) -> &'static str {
     match error {
         AccountError::Disk(_) => "disk_failed",
-        AccountError::Exists(_) | AccountError::Taken(_) | AccountError::TakenAsNick(..) => "name_in_use",
+        AccountError::Exists(_)
+        | AccountError::Taken(_)
+        | AccountError::TakenAsNick(..)
+        | AccountError::LookAlike(..) => "name_in_use",
         AccountError::Special(_) => "bad_name",
         AccountError::Unknown(_) | AccountError::NoAccount(_) | AccountError::Ambiguous(_) => "unknown_member",
         AccountError::Protected => "not_removable",

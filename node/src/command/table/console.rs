@@ -40,8 +40,8 @@ pub(super) static TERMINAL: &[Definition] =
             .typed_in_terminal("[#ROOM] [N]", "shows the last N messages (20) with their numbers and times")
             .in_terminal_help(Topic::Read, 2, &["history 50", "history #db"]),
         define("unread")
-            .typed_in_terminal("", "shows the private messages and calls that you have not seen")
-            .in_terminal_help(Topic::Read, 1, &["unread"]),
+            .typed_in_terminal("[all]", "shows unseen private messages and calls, or else the private ones just read")
+            .in_terminal_help(Topic::Read, 1, &["unread", "unread all"]),
         define("join")
             .typed_in_terminal("ROOM", "enters a room and shows its latest messages; /join main goes back")
             .in_terminal_help(Topic::Rooms, 1, &["join db"]),

@@ -15,7 +15,7 @@
 
 use std::cmp::Reverse;
 
-use folkmoot::{Node, Post};
+use folkmoot::{Node, Post, Private};
 
 use super::{Kind, Subject};
 use crate::command::text::history;
@@ -82,8 +82,7 @@ pub(crate) async fn look_up(subjects: Vec<Subject>, node: Node) -> Entries {
                 Err(_) => {}
             },
             Subject::Private { private, .. } => {
-                let head = format!("{}  [{} -> you]", clock.date_and_time(private.sent_at), private.from);
-                let line = Shown::Messages(None, vec![(head, Body::new(private.text))]);
+                let line = private_line(&private, &clock);
                 privates.push(Entry { watched, lines: vec![line], urgency: Urgency::Private(position) });
             }
             Subject::Instruction(lines) => instructions.push(Entry { watched, lines, urgency: Urgency::Instruction }),
@@ -94,6 +93,12 @@ pub(crate) async fn look_up(subjects: Vec<Subject>, node: Node) -> Entries {
     all.extend(privates);
     all.extend(instructions);
     Entries { all, gone }
+}
+
+/// Formats a private message with its date, as it is shown when it is repeated.
+pub(super) fn private_line(private: &Private, clock: &Clock) -> Shown {
+    let head = format!("{}  [{} -> you]", clock.date_and_time(private.sent_at), private.from);
+    Shown::Messages(None, vec![(head, Body::new(private.text.clone()))])
 }
 
 /// Formats calls as `/history` would, in the order of the history.
@@ -188,7 +193,7 @@ impl Counts {
 }
 
 /// Returns a number with its noun, such as `1 call` or `2 calls`.
-fn counted(count: usize, noun: &str) -> String {
+pub(super) fn counted(count: usize, noun: &str) -> String {
     let plural = if count == 1 { "" } else { "s" };
     format!("{count} {noun}{plural}")
 }

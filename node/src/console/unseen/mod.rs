@@ -13,6 +13,7 @@
 //! matters here by a tag, [`Watched`], and reports which tags are visible.
 
 pub(super) mod digest;
+pub(super) mod read;
 
 use std::time::{Duration, Instant};
 
@@ -153,9 +154,10 @@ impl Unseen {
         was_unseen
     }
 
-    /// Forgets what the person has seen, or what has been retracted.
-    pub(super) fn remove(&mut self, gone: Watched) {
-        self.items.retain(|item| item.subject.watched() != gone);
+    /// Forgets what the person has seen, or what has been retracted, and returns it.
+    pub(super) fn remove(&mut self, gone: Watched) -> Option<Subject> {
+        let position = self.items.iter().position(|item| item.subject.watched() == gone);
+        let removed = position.map(|position| self.items.remove(position).subject);
         // The reader has seen the line that counts what is unread. Calls stay in the history, so the reader need not hear
         // their number again. Private messages are counted until they are read.
         if gone == Watched::Count {
@@ -165,6 +167,7 @@ impl Unseen {
                 }
             }
         }
+        removed
     }
 
     /// Notes that lines have been printed, which may have pushed others off the screen.

@@ -1,7 +1,7 @@
 //! The commands of the chat's features: keyed messages, retractions, waiting messages, guests and their files.
 
 use chat::file::{Attachment, Manifest};
-use chat::{Annotation, Bearer, MessageKey, Person, Token};
+use chat::{Annotation, Bearer, MessageKey, Person, Role, Token};
 use group::Name;
 use history::{MessageId, Session};
 use overlay::PeerId;
@@ -123,8 +123,22 @@ impl Client<'_, '_> {
         }
         let (kept, holder) = (kept.ok()?, guest.is_none().then_some(run));
         self.driver.invariants().coverage.waited += u64::from(away.contains(&name));
-        self.driver.invariants().mailbox.note_kept(holder, kept.id, Recipient { id, name, role }, text);
+        self.driver.invariants().mailbox.note_kept(holder, kept.id, Recipient { id, role }, text);
         Some(())
+    }
+
+    /// Writes privately to a member with a disk, and returns the text.
+    pub(crate) fn write_to_member(&mut self, id: PeerId) -> Option<String> {
+        let run = self.active_run()?;
+        let author = self.me().0;
+        self.serials.messages += 1;
+        let text = format!("letter {}.", self.serials.messages);
+        let kept =
+            self.driver.call_member(|member, now| member.keep(author, &id.to_string(), text.clone(), now)).ok()?;
+        let recipient = Recipient { id, role: Role::Member };
+        self.driver.invariants().mailbox.note_kept(Some(run), kept.id, recipient, text.clone());
+        self.driver.flush();
+        Some(text)
     }
 
     /// Gives a new guest a token, after issuing the guest URL if this member knows of none.

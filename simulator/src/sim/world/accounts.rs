@@ -82,6 +82,12 @@ impl World {
         self.observer.invariants_mut().people.note_stored(|text| has_text(rows.iter(), text));
     }
 
+    /// Returns true if the disk of a running member has the text of a private message.
+    pub fn keeps_private_text(&self, host: HostId, text: &str) -> bool {
+        let disk = self.group(host).and_then(|group| self.disks.contents(group.me().id));
+        disk.is_some_and(|disk| has_text(disk.records().iter(), text))
+    }
+
     /// Checks that no member admits an ended link, and that version 0.1.2 would not do so from the same disk.
     pub fn must_keep_out(&mut self) {
         self.run_until(COPYING_TIME, HEARTBEAT, |world| world.check_ended_links().is_ok());

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use chat::{Guest, KeptState, Person};
+use overlay::PeerId;
 
 use super::World;
 use crate::invariants::Verdict;
@@ -41,6 +42,11 @@ impl World {
     /// Sends a private message to a reserved name.
     pub fn write_to(&mut self, host: HostId, name: &str) {
         self.command(host, |client| client.write_to(name));
+    }
+
+    /// Sends a private message to a member with a disk, and returns its text.
+    pub fn write_to_member(&mut self, host: HostId, member: PeerId) -> Option<String> {
+        self.command(host, |client| client.write_to_member(member))?
     }
 
     /// Sends a public message that calls an account.
