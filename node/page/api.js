@@ -44,7 +44,7 @@ import { parseJson } from './storage.js';
  */
 /**
  * @typedef {{ id: string, number: number, from: string, text: string, state: string, consents: string[],
- *   waiting: string[], reason?: string | null }} Proposal
+ *   waiting: string[], consent_ids: string[], waiting_ids: string[], reason?: string | null }} Proposal
  */
 
 /** A request that may or may not have been carried out. */
@@ -57,11 +57,19 @@ export class TokenRefused extends Error {
   message = 'nothing was done: this link is not valid at present';
 }
 
+/**
+ * Rewords the advice in an error, which names commands as a shell takes them. Quoted names have no spaces, and stay.
+ * @param {string} message
+ */
+const forPage = message => message
+  .replace(/`folkmoot [^`]+` \(@([^)]+) in the chat\)/g, '/$1')
+  .replace(/`(?:folkmoot (status|doctor)|((?:person|web|room|alerts|remove) [^`]+))`/g, '/$1$2');
+
 /** A command that the member has answered with an error. */
 export class Refused extends Error {
   /** @param {{ code: string, message: string }} reply */
   constructor({ code, message }) {
-    super(message);
+    super(forPage(message));
     this.code = code;
   }
 }

@@ -7,22 +7,21 @@ import { listAsText } from './alertlist.js';
 import { Refused, act, isTemporary, memberTime, newKey, reason } from './api.js';
 import { completes } from './complete.js';
 import { share } from './connection.js';
-import { $, ask, find, make } from './dom.js';
+import { $, ask, find, make, openDialog } from './dom.js';
 import { beginEditing, cancelReply, edit, endEditing, keyOf, open, putBack } from './drafts.js';
-import { me, members, names } from './group.js';
+import { me, names } from './group.js';
 import { mentionAt } from './guess.js';
+import { heldAs, hold, noteAttempt, release, underWay } from './held.js';
 import { lineOf, lines } from './lines.js';
 import { answer, attempt, toEnd } from './log.js';
 import { onAction, quote } from './message.js';
 import { post, runInTurn, whenRefused } from './outbox.js';
 import { progress } from './picture.js';
 import { toPrivateEnd } from './private.js';
-import { confirmRecipient, current, lookUpRecipient, recipientOf, successorOf } from './recipients.js';
+import { confirmRecipient, current, lookUpRecipient, recipientOf } from './recipients.js';
 import { confirmRemoval, removedBy } from './removal.js';
 import { MAIN, audienceOf, bodyOf, exists, roomOf, updateRoom, whyClosed, within } from './rooms.js';
-import { keep } from './safekeeping.js';
-import { MOVING_TIME, save, tab } from './session.js';
-import { unstash } from './stash.js';
+import { tab } from './session.js';
 import { EVERYONE } from './syntax.js';
 import { list } from './text.js';
 import { clearMarker } from './unread.js';
@@ -36,10 +35,7 @@ const MAX_TEXT_BYTES = 65_535;
 const text = find(HTMLTextAreaElement, '#text');
 
 /** @type {Map<string, Promise<unknown>>} The last private line on its way to each reader. A slow reader delays no other. */
-const underWay = new Map();
-
-/** @type {Set<string | undefined>} The keys of the private lines that this tab is sending. */
-export const dispatched = new Set();
+const lastTo = new Map();
 
 /** A message that the person has held back after a warning. */
 class Withheld extends Error {
@@ -55,24 +51,34 @@ class Withheld extends Error {
 /** @param {Draft} draft */
 export const isPrivate = ({ to, text: line }) => Boolean(to) || /^\s*[@/＠／] ?msg\s/i.test(line);
 
-/** @param {Draft} draft */
-async function send(draft) {
-  const { text: line, command, to, replyTo, room, key } = draft;
-  if (draft.editing) return correct(draft);
+/**
+ * @param {Draft} draft
+ * @param {string} key
+ */
+async function send(draft, key) {
+  const { text: line, command, to, replyTo, room } = draft;
+  /** @param {() => Promise<unknown>} request one that is not repeated, so that its line must be held until it is answered */
+  const once = request => {
+    underWay.add(key);
+    hold(key, { draft, why: undefined });
+    return request();
+  };
+  if (draft.editing && isPrivate(draft)) throw new Error('Nothing was sent: you are editing a message that everybody can read.');
+  if (draft.editing) return once(() => correct(draft));
   // A text of several lines keeps its indentation. With a chosen reader, none of its lines is a command.
   const isBlock = line.trimEnd().includes('\n');
   // Keyboards write full-width signs or add a space, and completion puts `@` before a name.
   const [, name, rest] = line.match(/^\s*[@/＠／] ?msg\s+@?(\S+)\s([^]*\S\s*)$/i) ?? [];
-  if (name && (!to || !isBlock || command)) return sendPrivately(isBlock ? rest : rest.trimStart(), recipientOf(name), key);
+  if (name && (!to || !isBlock || command)) return once(() => sendPrivately(isBlock ? rest : rest.trimStart(), recipientOf(name), key));
   if (name && name.toLowerCase() !== to?.name.toLowerCase()) throw new Error(`Nothing was sent: this names ${name}, but you chose ${to?.name}.`);
   if (/^[@/]exit\s*$/i.test(line)) return leave();
-  if (to) return sendPrivately(line, to, key);
+  if (to) return once(() => sendPrivately(line, to, key));
   const typed = { line, command, key: newKey(), reply_to: replyTo ?? undefined, room };
   // The member decides what the line is. This guess only decides whether it may be sent again after a break.
   const isCommand = /^\s*[@/](?![@/])/.test(line) && (command || !isBlock) && !mentionAt(line, 0, [...names(), ...EVERYONE]);
   if (isCommand || (room && !isPlain(line))) {
     if (isCommand && removedBy(line) && !(await confirmRemoval(line))) throw new Withheld();
-    return run({ ...typed, ...within(roomOf(draft)) });
+    return once(() => run({ ...typed, key, ...within(roomOf(draft)) }));
   }
   const obstacle = whyClosed(roomOf(draft));
   if (obstacle) throw new Error(`Nothing was sent: ${obstacle}`);
@@ -105,7 +111,6 @@ async function run(command) {
 
 /** @param {Draft} draft */
 async function correct(draft) {
-  if (isPrivate(draft)) throw new Error('Nothing was sent: you are editing a message that everybody can read.');
   const message = draft.editing?.id ?? '';
   const before = lineOf(message)?.message;
   if (before && bodyOf(before) === draft.text && !before.replaces) return;
@@ -123,32 +128,28 @@ async function correct(draft) {
  * Sends a private line behind those that are on their way to the same reader.
  * @param {string} line
  * @param {Recipient} to
- * @param {string} [key]
+ * @param {string} key
  */
 function sendPrivately(line, to, key) {
-  // What waits for somebody who is known only by name goes to the next of that name.
-  if (to.wasHere && !members.has(current(to).person) && !successorOf(to)) {
-    to.wasHere = false;
-    throw new Error(`${to.name} is gone, so nothing was sent. Send it again, and it waits if ${to.name} can return.`);
-  }
   const name = to.name.toLowerCase();
   const request = () => deliver(line, to, key);
   const refuse = () => Promise.reject(new Error(`Nothing was sent: your previous line may not have reached ${to.name}.`));
-  const sent = underWay.get(name)?.then(request, refuse) ?? request();
-  underWay.set(name, sent);
-  return sent.finally(() => underWay.get(name) === sent && underWay.delete(name));
+  const sent = lastTo.get(name)?.then(request, refuse) ?? request();
+  lastTo.set(name, sent);
+  return sent.finally(() => lastTo.get(name) === sent && lastTo.delete(name));
 }
 
 /**
  * @param {string} line
  * @param {Recipient} chosen
- * @param {string} [key]
+ * @param {string} key
  */
 async function deliver(line, chosen, key) {
   const to = current(chosen.person ? chosen : await lookUpRecipient(chosen.name));
   const verdict = await confirmRecipient(to);
   if (verdict !== true) throw new Withheld(verdict || undefined);
   const began = Date.now();
+  noteAttempt(key, line, to.id);
   const { message: id, state, mentions } = await act({ do: 'msg', to: to.id ?? to.name, text: line, keep: true, key });
   const sent_at = new Date(memberTime(began)).toISOString();
   share({ event: 'whispered', message: { id, from: me.name, to: to.name, to_id: to.id, text: line, sent_at, mentions }, own: true, state });
@@ -157,7 +158,7 @@ async function deliver(line, chosen, key) {
 }
 
 /**
- * Gives back what could not be sent. Returns true if it is a draft again.
+ * Gives back what was refused.
  * @param {Draft} draft
  * @param {unknown} error
  */
@@ -169,56 +170,42 @@ function giveBack(draft, error) {
   answer(readers + reason(error), true, draft.text);
   if (!isBack && !(tab.unverified && isPrivate(draft))) answer(`You wrote:\n${draft.text}`, true);
   if (error instanceof Withheld) error.next?.();
-  return isBack;
 }
 
-function submit() {
+/** Sends the draft in hand, or holds it back if it may lack keys. */
+export function submit() {
   const draft = { ...tab.draft, text: text.value };
-  if (!draft.text.trim() || tab.unverified) return;
+  if (tab.unverified || text.readOnly) return;
+  if (!draft.text.trim()) return edit({ hasGap: undefined });
   if (draft.to) toPrivateEnd();
   else if (!draft.editing) toEnd();
   const { size } = new Blob([draft.text]);
   if (size > MAX_TEXT_BYTES) return answer(`Nothing was sent: this has ${size} bytes, and a message has at most ${MAX_TEXT_BYTES}.`, true);
   if (draft.editing) endEditing();
   else edit({ text: '', replyTo: null });
+  edit({ hasGap: undefined });
   if (!draft.to) clearMarker();
-  return dispatch({ ...draft, key: isPrivate(draft) && !draft.editing ? draft.key ?? newKey() : undefined });
+  return draft.hasGap ? hold(newKey(), { draft, why: 'keys may be missing' }) : dispatch(draft, newKey());
 }
 
 /**
- * Sends a draft, or gives it back. One with a key outlives the tab until it is sent or refused.
+ * Sends a draft. If that has no clear outcome, its line stays held. In the box it would run into the next one.
  * @param {Draft} draft
+ * @param {string} key
  */
-export async function dispatch(draft) {
-  const { key } = draft;
-  const forget = key && keep(key, { draft }) ? () => {} : remember(draft);
-  dispatched.add(key);
+export async function dispatch(draft, key) {
   try {
-    await send(draft);
-    unstash(key);
-    forget();
+    await send(draft, key);
+    release(key);
   } catch (error) {
-    const isFinal = error instanceof Withheld || (error instanceof Refused && !isTemporary(error));
-    if (isFinal) unstash(key);
-    if (giveBack(isFinal ? { ...draft, key: undefined } : draft, error)) forget();
-    else setTimeout(forget, MOVING_TIME);
+    const isFinal = !underWay.delete(key) || error instanceof Withheld || (error instanceof Refused && !isTemporary(error));
+    if (isFinal) release(key);
+    if (isFinal) giveBack(draft, error);
+    // It is not held any more if it has turned up in its conversation.
+    else if (heldAs(key)) hold(key, { why: reason(error) });
   } finally {
-    dispatched.delete(key);
+    underWay.delete(key);
   }
-}
-
-/**
- * Keeps a line so that the page can report it after a reload or a move. Returns a function that forgets it.
- * @param {Draft} draft
- */
-function remember({ text: line, to }) {
-  const lines = (tab.unanswered ??= []), entry = to ? `To ${to.name}: ${line}` : line;
-  lines.push(entry);
-  save();
-  return () => {
-    if (lines.includes(entry)) lines.splice(lines.indexOf(entry), 1);
-    save();
-  };
 }
 
 /**
@@ -260,6 +247,7 @@ $('#compose').addEventListener('submit', event => {
   submit();
 });
 text.addEventListener('beforeinput', () => {
+  if (tab.unverified) return;
   // A draft is a command only if it began with `@` or `/` while it was still a single line.
   if (text.selectionEnd - text.selectionStart === text.value.length) tab.draft.command = false;
   else if (!text.value.includes('\n')) tab.draft.command = /^[@/]/.test(text.value);
@@ -278,7 +266,7 @@ text.addEventListener('keydown', event => {
 });
 
 /** Returns true if the caret stands behind a fence that opens a block of code. */
-const isInCode = () => text.value.slice(0, text.selectionStart).split('```').length % 2 === 0;
+export const isInCode = () => text.value.slice(0, text.selectionStart).split('```').length % 2 === 0;
 
 // Typing or pasting anywhere goes to the message box. The browser then puts the character where the focus is.
 document.addEventListener('keydown', event => {
@@ -287,7 +275,7 @@ document.addEventListener('keydown', event => {
   const isShortcut = event.metaKey || (event.ctrlKey && !event.getModifierState('AltGraph'));
   const isCharacter = !isShortcut && (/^\S$/u.test(event.key) || event.key === 'Dead');
   const isInField = event.target instanceof Element && event.target.matches('input, textarea, select');
-  if ((isCharacter || isPaste) && !isInField && !document.querySelector('dialog[open]')) text.focus();
+  if ((isCharacter || isPaste) && !isInField && !openDialog()) text.focus();
 });
 
 /** @param {Element} element */

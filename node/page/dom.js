@@ -1,4 +1,4 @@
-// Elements, dialogs, the title and the banner. Children are nodes or strings, so what others wrote never becomes markup.
+// Elements, dialogs, the title and banners. Children are nodes or strings, so what others wrote never becomes markup.
 
 /** @typedef {Node | string} Child */
 
@@ -179,8 +179,8 @@ export function entitle(part, text) {
   document.title = Object.values(title).filter(Boolean).join(' ');
 }
 
-/** @type {Record<'member' | 'quorum' | 'work' | 'window' | 'backlog', Child[]>} */
-const troubles = { member: [], quorum: [], work: [], window: [], backlog: [] };
+/** @type {Record<'access' | 'member' | 'quorum' | 'work' | 'window' | 'backlog', Child[]>} */
+const troubles = { access: [], member: [], quorum: [], work: [], window: [], backlog: [] };
 
 /**
  * Sets the banner for one cause, or clears it if there is no content. It shows the first cause in `troubles` that has any.
@@ -190,9 +190,25 @@ const troubles = { member: [], quorum: [], work: [], window: [], backlog: [] };
 export function warn(cause, ...content) {
   troubles[cause] = content;
   const next = make('p', {}, ...(Object.values(troubles).find(each => each.length) ?? [])), banner = $('#trouble');
-  document.body.classList.toggle('away', troubles.member.length > 0);
-  entitle('member', troubles.member.length ? 'Offline ·' : '');
+  document.body.classList.toggle('away', troubles.access.length + troubles.member.length > 0);
+  entitle('member', troubles.access.length ? 'Signed out ·' : troubles.member.length ? 'Offline ·' : '');
   banner.hidden = !next.hasChildNodes();
   // A screen reader would read the same alert again.
   if (next.textContent !== banner.textContent || next.querySelector('button')) banner.replaceChildren(...next.childNodes);
+}
+
+const toast = make('p', { id: 'toast', className: 'row' });
+
+export const openDialog = () => [...document.querySelectorAll('dialog[open]')].at(-1);
+
+export const hideToast = () => toast.remove();
+
+/**
+ * Shows a text on top of the page, or of an open dialog.
+ * @param {string} text
+ * @param {boolean} isWrong
+ */
+export function showToast(text, isWrong) {
+  (openDialog() ?? document.body).append(toast);
+  toast.replaceChildren(make('span', { role: 'alert', className: isWrong ? 'wrong' : '' }, text), button('Close', hideToast));
 }

@@ -2,11 +2,10 @@
 
 /** @import { Draft, Recipient } from './session.js' */
 import { $, find, show } from './dom.js';
-import { members, personOf } from './group.js';
+import { personOf } from './group.js';
 import { quote } from './message.js';
 import { MAIN, enter, roomOf } from './rooms.js';
 import { blankDraft, save, tab } from './session.js';
-import { unstash } from './stash.js';
 
 const text = find(HTMLTextAreaElement, '#text');
 
@@ -28,25 +27,17 @@ export const chosen = () => (tab.unverified ? null : tab.draft.to);
 /** @param {Recipient | null} to */
 export const draftFor = (to, room = MAIN) => [tab.draft, ...tab.drafts].find(draft => keyOf(draft.to) === keyOf(to) && roomOf(draft) === room);
 
-/**
- * Makes an unsent message an ordinary draft, because its text or reader changes.
- * @param {Draft} draft
- */
-function dropKey(draft) {
-  unstash(draft.key);
-  delete draft.key;
-}
-
 /** @param {Partial<Draft>} change */
 export function edit(change) {
-  text.readOnly = Boolean(tab.unverified);
+  const { state } = text.dataset;
+  text.readOnly = state ? state === 'moving' : Boolean(tab.unverified);
   if (tab.unverified) return;
-  if ('text' in change && change.text !== tab.draft.text) dropKey(tab.draft);
   Object.assign(tab.draft, change);
   save();
   if (text.value !== tab.draft.text) text.value = tab.draft.text;
   $('#replying').hidden = !tab.draft.replyTo || Boolean(tab.draft.editing);
   $('#editing').hidden = !tab.draft.editing;
+  $('#gap').hidden = !tab.draft.hasGap;
   if (change.editing) quote($('#editing span'), change.editing.id);
   if (change.replyTo) quote($('#replying span'), change.replyTo);
 }
@@ -61,7 +52,6 @@ export const cancelReply = () => edit({ replyTo: null });
  */
 export function beginEditing(draft, id, body) {
   draft.editing = { id, parked: draft.editing?.parked ?? { text: draft.text, command: draft.command } };
-  dropKey(draft);
   draft.text = body;
   showDraft();
 }
@@ -85,7 +75,7 @@ export function open(to, room = MAIN) {
   if (tab.unverified) return;
   const next = draftFor(to, room) ?? { ...blankDraft(), ...(room !== MAIN && { room }) };
   tab.drafts = [tab.draft, ...tab.drafts].filter(draft => draft !== next && (draft.text || draft.replyTo || draft.editing));
-  tab.draft = { ...next, to: to && { ...to, wasHere: members.has(to.person) } };
+  tab.draft = { ...next, to };
   $('#found').hidden = true;
   show('chat');
   if (!to) enter(room);
@@ -123,8 +113,6 @@ export function readdress(from, to) {
   const other = draftFor(to);
   if (!draft || draft === other) return;
   const [kept, dropped] = other === tab.draft ? [other, draft] : [draft, other];
-  // A name that has found its person is still the same reader.
-  if (from.person || other) for (const each of [draft, other ?? draft]) dropKey(each);
   Object.assign(kept, { to, text: [other?.text, draft.text].filter(Boolean).join('\n') });
   tab.drafts = tab.drafts.filter(each => each !== dropped);
   showDraft();

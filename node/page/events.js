@@ -12,7 +12,7 @@ import {
   arrive, away, crown, endVisit, hostOf, isMe, look, me, members, noteRenewals, personOf, recall, reset, see, showPeople, site, visits,
 } from './group.js';
 import { confirm, lineIds, lineOf } from './lines.js';
-import { amend, announce, answer, catchUp, hear, refresh, retract } from './log.js';
+import { amend, announce, answer, catchUp, hear, placeLine, refresh, retract } from './log.js';
 import { citedIds, isRetracted, offerTakedown, recheck, requote } from './message.js';
 import { withdraw } from './notifications.js';
 import * as outbox from './outbox.js';
@@ -202,7 +202,7 @@ const handlers = {
   },
   /** @param {{ id: string, index: number }} event */
   confirmed({ id, index }) {
-    confirm(id, index);
+    placeLine(id, index);
     placeReaction(id, index);
     if (displaced.delete(id)) refresh();
     placed(id, index);

@@ -44,7 +44,9 @@ async function offer(files) {
   // The page may move while the question is open.
   tab.uploads = [...(tab.uploads ?? []), ...files.map(({ name }) => name)];
   save();
-  const agrees = await ask(`Send to ${audienceOf(room)}?`, [await preview(prepared), ...describe(prepared)], 'Send', { enterAgrees: true });
+  const isClean = prepared.every(({ metadata }) => metadata !== 'kept');
+  const content = [await preview(prepared), ...describe(prepared)];
+  const agrees = await ask(`Send to ${audienceOf(room)}?`, content, isClean ? 'Send' : 'Send anyway', { enterAgrees: isClean });
   if (!agrees) return files.forEach(({ name }) => forget(name));
   if (tab.draft.replyTo === replyTo) cancelReply();
   for (const { file } of prepared) await send(file, replyTo, room);
@@ -76,7 +78,8 @@ function describe(prepared) {
   return [
     make('p', {}, list(prepared.map(({ file }) => `${visible(file.name)} (${bytes(file.size)})`))),
     removed.length ? make('p', {}, `Any location and other metadata are removed from ${list(removed)}.`) : '',
-    kept.length ? make('p', { className: 'wrong' }, `${list(kept)} may contain where ${it} taken. This page cannot remove that.`) : '',
+    // With the focus on the warning, an Enter out of habit neither sends nor cancels.
+    kept.length ? make('p', { className: 'wrong', tabIndex: -1, autofocus: true }, `${list(kept)} may contain where ${it} taken. This page cannot remove that.`) : '',
   ];
 }
 

@@ -1,6 +1,7 @@
 // The guests whose tokens this origin stores, and the other pages to which each link has travelled.
 
-import { copies, unstash } from './stash.js';
+/** @import { Tab } from './session.js' */
+import { copies, stash, unstash } from './stash.js';
 import { localStorage, parseJson } from './storage.js';
 
 /**
@@ -65,6 +66,18 @@ export function extendTrail(guest, urls) {
     // A full storage must not stop a move, which takes the trail along.
   }
   return trail;
+}
+
+/**
+ * Leaves a tab's drafts in the storage for its account, whose link has been replaced. They return with the new one.
+ * @param {Partial<Tab>} tab
+ */
+export function bequeathDrafts({ link = '', draft: open, drafts = [] }) {
+  const mark = markOf(guestOf(link));
+  if (!mark || !open || !link.startsWith(PERSONAL)) return;
+  for (const draft of [open, ...drafts].filter(({ text }) => text)) {
+    stash({ key: `draft${Math.random()}`, mark, person: link.slice(PERSONAL.length), at: Date.now(), draft, wasOpen: draft === open });
+  }
 }
 
 /**

@@ -28,8 +28,12 @@ export const messages = () => [...lines.values()].map(({ message }) => message);
  */
 export function confirm(id, index) {
   const line = lineOf(id);
-  if (line) place(line.element, (line.message.index = index));
+  if (line) return place(line.element, (line.message.index = index));
+  // A message can be corrected before it is confirmed.
+  for (const { message: { original, replaces } } of lines.values()) if (original && replaces?.[0] === id) original.index = index;
 }
+
+export const isSorted = () => messages().every((message, at, all) => at === 0 || rank(all[at - 1]) <= rank(message));
 
 /** @param {string} id */
 export function drop(id) {

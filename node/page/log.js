@@ -6,9 +6,9 @@
 /** @import { Item } from './timeline.js' */
 import { act, isTemporary, memberTime, reason } from './api.js';
 import { discardPictures } from './attachment.js';
-import { $, make, setChildren, show, warn } from './dom.js';
+import { $, hideToast, make, openDialog, setChildren, show, showToast, warn } from './dom.js';
 import { CATCHING_UP, endOf, load, lookAhead, sift, startOf } from './history.js';
-import { MAX_LINES, beyond, drop, insert, lineIds, lineOf, lines, messages } from './lines.js';
+import { MAX_LINES, beyond, confirm, drop, insert, isSorted, lineIds, lineOf, lines, messages } from './lines.js';
 import { erase, isRetracted, lookUp } from './message.js';
 import { MAIN, areRoomsKnown, exists, hasRooms, onRooms, openRoom, roomOf } from './rooms.js';
 import { visible } from './text.js';
@@ -22,6 +22,9 @@ const STEP = 100;
 
 /** The distance from an end of the window at which more is loaded, in pixels. */
 const NEAR = 600;
+
+/** The lines at the top of the view among which one is sought that has kept its place. */
+const ANCHORS = 5;
 
 /** Finds what shows a text to be a table or a QR code, which line breaks would destroy. */
 const COLUMNS = /\S {2,}\S|[▀▄█]/;
@@ -51,7 +54,7 @@ let visit = { room: openRoom };
 /** False until the window has the room's messages. */
 export let isLoaded = false;
 
-let isRefreshDue = false;
+let isRefreshDue = false, isSortDue = false;
 
 /** Returns true if a new line in a room would be seen at once. */
 export const isWatched = (room = openRoom) =>
@@ -106,6 +109,21 @@ export function hear(message) {
 }
 
 /**
+ * Gives a message its index, and moves it to that place, once for all that are confirmed together.
+ * @param {string} id
+ * @param {number} index
+ */
+export function placeLine(id, index) {
+  confirm(id, index);
+  if (isSortDue) return;
+  isSortDue = true;
+  queueMicrotask(() => {
+    isSortDue = false;
+    if (!isSorted()) merge([], 'end');
+  });
+}
+
+/**
  * Shows corrections in the place of their earlier versions.
  * @param {Message[]} corrections
  */
@@ -139,7 +157,10 @@ export function answer(text, isWrong = false, typed = '') {
   const element = make('li', { className: isWrong ? 'answer wrong' : 'answer' }, make('pre', { tabIndex: 0 }, visible(text)));
   element.classList.toggle('columns', COLUMNS.test(text));
   element.classList.toggle('about-alerts', ALERT_COMMAND.test(typed));
-  if (divert(element)) return;
+  const isDiverted = divert(element);
+  const isInSight = (isDiverted || following) && $('#chat').offsetParent && $('#found').hidden && !openDialog();
+  if (!isInSight) showToast(visible(text), isWrong);
+  if (isDiverted) return;
   addNote({ at: memberTime(), element }, [openRoom]);
   append({ at: memberTime(), element });
 }
@@ -150,6 +171,7 @@ export const divertAnswers = taker => (divert = taker);
 /** Removes the answers, which may quote private text. */
 export function clearAnswers() {
   dropAnswers();
+  hideToast();
   arrange();
 }
 
@@ -161,7 +183,10 @@ export function retract(id, by) {
   // An answer may name an alert of any room, even one whose message is not loaded.
   const message = lineOf(id)?.message;
   const mayBeAlert = !message || message.hook;
-  if (mayBeAlert && dropAnswers('.about-alerts')) arrange();
+  if (mayBeAlert && dropAnswers('.about-alerts')) {
+    hideToast();
+    arrange();
+  }
   drop(id);
   erase(id, by);
   const gap = gapOf(id);
@@ -185,12 +210,15 @@ function arrange() {
   const items = interleave([...lines.values()], [...beyond.values()], { hasEarlier, hasLater });
   /** @type {Set<Element>} */
   const wanted = new Set(items.map(({ element }) => element));
+  const focused = document.activeElement;
   keepingPlace(() => {
     items.forEach((item, number) => group(items[number - 1], item));
     setChildren(log, [...wanted]);
     lastShown = items.at(-1);
     $('#earlier').hidden = !hasEarlier;
   }, child => wanted.has(child));
+  // A line that has moved has lost the focus.
+  if (focused instanceof HTMLElement && log.contains(focused)) focused.focus({ preventScroll: true });
   if (following) pin();
 }
 
@@ -201,11 +229,14 @@ function arrange() {
  */
 export function keepingPlace(change, stays = () => true) {
   if (following) return change();
+  /** @param {Element} element */
+  const bottomOf = element => element.getBoundingClientRect().bottom;
   const { top } = scroll.getBoundingClientRect();
-  const anchor = [...log.children].find(child => stays(child) && child.getBoundingClientRect().bottom > top);
-  const before = anchor?.getBoundingClientRect().bottom ?? 0;
+  const anchors = [...log.children].filter(child => stays(child) && bottomOf(child) > top).slice(0, ANCHORS), before = anchors.map(bottomOf);
   change();
-  const shift = (anchor?.getBoundingClientRect().bottom ?? 0) - before;
+  // The first line may itself have moved to its confirmed place. Then it has left the line that followed it.
+  const steady = anchors.findIndex((anchor, at) => !anchors[at + 1] || bottomOf(anchor) <= bottomOf(anchors[at + 1]));
+  const shift = steady < 0 ? 0 : bottomOf(anchors[steady]) - before[steady];
   // Setting the position stops a swipe, even if it is the same.
   if (shift) lastTop = scroll.scrollTop += shift;
 }
@@ -389,7 +420,9 @@ export const jumpTo = id => inTurn(async () => {
   if (!message || roomOf(message) !== openRoom) return;
   show('chat');
   following = false;
-  if (!lineOf(message.id)?.element.isConnected) await around(message);
+  // A correction stands where its original stood.
+  if (!lineOf(message.id)?.element.isConnected) await around({ ...message, index: message.original?.index ?? message.index });
+  if (message.replaces && !lineOf(message.id)) amend([message]);
   const element = lineOf(message.id)?.element;
   element?.focus({ preventScroll: true });
   centre(element);
@@ -407,6 +440,7 @@ export function centre(element) {
 }
 
 onRooms(showOpenRoom);
+$('#text').addEventListener('input', hideToast);
 scroll.addEventListener('scroll', () => {
   if (!scroll.offsetParent) return;
   const below = scroll.scrollHeight - scroll.scrollTop - scroll.clientHeight;

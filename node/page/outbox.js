@@ -158,11 +158,14 @@ function display() {
     if (!waiting.some(message => message.key === key) && shown.delete(key)) element.remove();
   }
   for (const { key, line, typed = line, room = MAIN } of waiting.filter(({ key }) => !shown.has(key))) {
-    const element = make('li', {}, make('span', { dir: 'auto' }, visible(typed)), make('small', {}, 'sending…'));
+    const element = pendingRow(typed);
     shown.set(key, element);
     showPending(element, room);
   }
 }
+
+/** @param {string} text */
+export const pendingRow = text => make('li', {}, make('span', { dir: 'auto' }, visible(text)), make('small', {}, 'sending…'));
 
 /**
  * Shows something that is on its way, whenever its room is open.

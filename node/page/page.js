@@ -4,7 +4,7 @@
 import { warnOfMove } from './alerts.js';
 import { act, isRevoked, reason } from './api.js';
 import { isPrivate } from './compose.js';
-import { claim, follow, hasRecords, holdsStream, requestKey } from './connection.js';
+import { claim, follow, holdsStream } from './connection.js';
 import { requestPersistence, signInForm } from './credentials.js';
 import { $, find, make, modal, show, warn } from './dom.js';
 import { showDraft } from './drafts.js';
@@ -12,24 +12,25 @@ import './drawer.js';
 import { handle } from './events.js';
 import './files.js';
 import { look, me } from './group.js';
-import { PERSONAL, guestOf, storedGuest } from './identity.js';
+import { PERSONAL, bequeathDrafts, guestOf, storedGuest } from './identity.js';
 import { invite } from './links.js';
 import { answer, clearAnswers } from './log.js';
+import { move, takeEarlyKeys } from './move.js';
 import { followAddress } from './navigation.js';
 import * as outbox from './outbox.js';
 import './people.js';
 import './picker.js';
-import { reading } from './reading.js';
 import { hasEnded } from './refusal.js';
 import './roommenu.js';
 import './roster.js';
 import { restoreWithheld, withholdPrivate } from './safekeeping.js';
 import './search.js';
-import { distrust, guest, hasArrived, moveTo, replaceToken, save, setGuest, signOut, tab, unsentOf } from './session.js';
+import { distrust, guest, hasArrived, replaceToken, save, setGuest, signOut, tab, unsentOf } from './session.js';
 import { addDates } from './text.js';
 import { exchange } from './tokens.js';
+import './toolbar.js';
 import { recount } from './unread.js';
-import { hideUnsent, packUnsent } from './unsent.js';
+import './unsent.js';
 
 /** The time between looks at the date, in ms. A timer for midnight would be late on a device that has slept. */
 const DATE_CHECK = 2000;
@@ -44,13 +45,14 @@ const ENDINGS = {
   signed_out: 'This sign-in has ended with a sign-out. “Add a device” shows a new link where you are still signed in, or a member can give you one.',
 };
 
-let isJoining = false, isExchanging = false;
+let isJoining = false, isExchanging = false, hasBequeathed = false;
 
 /** True if the member has not known this tab's link, which may yet turn out to be a sign-in link. */
 let wasUnknown = false;
 
 /** Shows what the tab has kept. The browser's history may repeat a move after its guest has left, so that needs a valid token. */
 function restore() {
+  if (!tab.unverified) takeEarlyKeys();
   showDraft();
   if (tab.unverified) return;
   reportUnsent(tab.unanswered);
@@ -89,6 +91,7 @@ function onState(state) {
   if (state !== 'here') outbox.pause();
   // The first stream resumes the outbox itself, once its history shows what was sent before.
   else if (me.person) outbox.resume();
+  if (!hasEnded(state) && state !== 'closed') warn('access');
   if (state === 'here') warn('member');
   if (state === 'here') reportUnsent(tab.unsent);
   if (state === 'gone') warn('member', guest ? 'No connection to the chat. Trying again…' : 'Your member is gone. The others chat on, and this page looks for it…');
@@ -98,18 +101,10 @@ function onState(state) {
   if (hasEnded(state)) turnAway(state);
 }
 
-/** @param {string} url */
-async function move(url) {
-  const seal = await requestKey(url, guest?.isOwn ? me.person : undefined);
-  if (!seal || !guest) return;
-  packUnsent();
-  moveTo(url, reading, me.hasRecord && hasRecords(url), JSON.parse(seal));
-}
-
 function keepOut() {
   isJoining = false;
   find(HTMLDialogElement, '#join').close();
-  warn('member', 'This link is closed to new guests. Ask somebody in the chat for a new one.');
+  warn('access', 'This link is closed to new guests. Ask somebody in the chat for a new one.');
 }
 
 /**
@@ -118,12 +113,13 @@ function keepOut() {
  */
 function turnAway(state) {
   wasUnknown = !me.person;
-  if (!guest && !tab.link) return warn('member', 'You are not signed in. Open this page by its link.');
-  if (!guest) return warn('member', ENDINGS[state] ?? 'This link is not valid any more: open the new one');
-  if (isPrivate(tab.draft)) find(HTMLTextAreaElement, '#text').value = '';
+  if (!guest && !tab.link) return warn('access', 'You are not signed in. Open this page by its link.');
+  if (!guest) return warn('access', ENDINGS[state] ?? 'This link is not valid any more: open the new one');
+  if (isPrivate(tab.draft) && !tab.unverified) find(HTMLTextAreaElement, '#text').value = '';
+  if (state === 'replaced' && !hasBequeathed) bequeathDrafts(tab);
+  hasBequeathed ||= state === 'replaced';
   distrust(state === 'lapsed');
   if (state === 'stranger' || state === 'signed_out') withholdPrivate();
-  hideUnsent();
   showDraft();
   clearAnswers();
   const label = tab.link.startsWith(PERSONAL) ? 'Sign out' : 'Join again';
@@ -131,7 +127,7 @@ function turnAway(state) {
     signOut(unsentOf(tab));
     location.reload();
   };
-  return warn('member', ENDINGS[state] ?? 'You were removed, or this link is not valid any more', make('button', { onclick }, label));
+  return warn('access', ENDINGS[state] ?? 'You were removed, or this link is not valid any more', make('button', { onclick }, label));
 }
 
 /** Asks for a name until the group accepts one. */
@@ -171,8 +167,8 @@ setInterval(exchangeLink, EXCHANGE_INTERVAL);
 
 $('#loading').remove();
 if (hasArrived) requestPersistence();
-followAddress();
 restore();
+followAddress();
 follow({ onEvent: handle, onState, beforeMove: warnOfMove, onMove: move });
 look();
 // A guest who has moved here takes the place of a revoked one, so that new tabs find them.

@@ -11,7 +11,7 @@ import { list } from './text.js';
 const dialog = find(HTMLDialogElement, '#manage');
 const form = find(HTMLFormElement, '#add-person');
 
-let isClosed = false;
+let isClosed = false, isBusy = false;
 
 /** What the list shows, as JSON. Drawing it again would take the focus away. */
 let shown = '';
@@ -27,8 +27,12 @@ const delay = ({ unreached }) => (unreached?.length ? ` This has not reached ${l
  * @param {() => Promise<unknown>} change
  */
 async function perform(change) {
+  // A double tap must make one change.
+  if (isBusy) return;
+  isBusy = true;
   tell('');
   await change().catch(error => tell(reason(error), true));
+  isBusy = false;
   await refresh();
 }
 

@@ -1,15 +1,18 @@
 // The link to a message, or to one of its alerts. It holds no credential, so it works only in a browser that is signed in.
 
 import { openList } from './alertlist.js';
+import { act, isTemporary } from './api.js';
 import { currentAlerts } from './board.js';
 import { pointAt } from './cards.js';
-import { ask } from './dom.js';
+import { sleep } from './clock.js';
+import { ask, button } from './dom.js';
 import { me, site } from './group.js';
 import { THIS_PAGE } from './identity.js';
 import { copyableLink } from './links.js';
-import { answer } from './log.js';
-import { lookUp, onAction } from './message.js';
+import { announce, answer } from './log.js';
+import { isRetracted, lookUp, onAction } from './message.js';
 import { leaveFor } from './search.js';
+import { tab } from './session.js';
 import { byNeed, callerAmong } from './taking.js';
 
 /** The most characters of an id. */
@@ -17,6 +20,12 @@ const MAX_ID = 64;
 
 /** How long a button says that it has copied the link, in ms. */
 const CONFIRMING = 1500;
+
+/** The pause before the page asks again for a message that the member is still fetching, in ms. */
+const RETRY = 1000;
+
+/** The message that the page waits for. */
+let awaited = '';
 
 /**
  * Returns the id of the message that a URL names, if any.
@@ -37,32 +46,52 @@ const sharedPage = () => (me.isOwner && site.publicUrl ? site.publicUrl : THIS_P
  */
 export async function openMessage(id, alert) {
   const message = await lookUp(id);
+  if (!message && (await isOnItsWay(id))) return void openOnArrival(id, alert);
+  awaited = '';
+  // A reload or a reconnection must not take the reader back there.
+  if (messageIn(location)) history.replaceState(null, '', THIS_PAGE);
   if (!message) return void openWithoutText(id, alert);
   await leaveFor(id);
   if (message.hook) currentAlerts().then(() => pointAt(message.id, alert));
 }
 
 /**
+ * Returns true if the member has a message by now, or may still get it.
+ * @param {string} id
+ */
+const isOnItsWay = id => act({ do: 'history', message: id }).then(() => !isRetracted(id), isTemporary);
+
+/** @type {typeof openMessage} */
+async function openOnArrival(id, alert) {
+  if (awaited === id) return;
+  awaited = id;
+  announce('The link leads to a message that this member is still fetching');
+  while (awaited === id && !(await lookUp(id)) && (await isOnItsWay(id))) await sleep(RETRY);
+  if (awaited !== id) return;
+  awaited = '';
+  // Another room must not open under somebody who is writing.
+  if (!tab.draft.text && !tab.draft.to) return openMessage(id, alert);
+  history.replaceState(null, '', THIS_PAGE);
+  announce('The link’s message has arrived ', button('Open it', () => openMessage(id, alert)));
+}
+
+/**
  * An alert goes on paging after its message is retracted, and can then be taken only from the list.
  * @param {string} id that of a message that is not here
- * @param {string} [wanted]
+ * @param {string} [alertId]
  */
-async function openWithoutText(id, wanted) {
-  const meant = (await currentAlerts()).filter(alert => (wanted ? alert.id === wanted : alert.message === id));
+async function openWithoutText(id, alertId) {
+  const meant = (await currentAlerts()).filter(alert => (alertId ? alert.id === alertId : alert.message === id));
   const alert = callerAmong(meant) ?? byNeed(meant).at(0);
   // The list also tells if the alert has ended, or if the member cannot say.
-  if (alert || wanted) openList(alert?.id ?? wanted);
+  if (alert || alertId) openList(alert?.id ?? alertId);
   if (!alert) answer('The link leads to a message that has been deleted, or that this member does not have.', true);
 }
 
 /** Opens the message that the address names. That waits for the history, since the person may have to sign in first. */
 export async function openLinkedMessage() {
   const id = messageIn(location);
-  if (!id) return;
-  const alert = alertIn(location);
-  // A reload or a reconnection must not take the reader back there.
-  history.replaceState(null, '', THIS_PAGE);
-  await openMessage(id, alert);
+  if (id) await openMessage(id, alertIn(location));
 }
 
 onAction('link', async ({ id }, pressed) => {

@@ -1,6 +1,7 @@
 // The open private conversation, and the signs on the composer that say who will read.
 
 /** @import { Recipient, Whisper } from './session.js' */
+import { memberTime } from './api.js';
 import { isMuted, titleOf } from './conversations.js';
 import { $, face, make, setChildren } from './dom.js';
 import { chosen, keyOf, showDraft } from './drafts.js';
@@ -25,7 +26,7 @@ const scroll = $('#whispers');
 /** @type {Map<Whisper, HTMLElement>} */
 let lines = new Map();
 
-/** @type {{ key: string, after?: Whisper, element: HTMLElement }[]} */
+/** @type {{ key: string, after?: Whisper, at: number, element: HTMLElement }[]} */
 let notes = [];
 
 let shownKey = '';
@@ -40,7 +41,7 @@ function showReaders(to) {
   $('#compose button').textContent = to ? 'Send privately' : tab.draft.editing ? 'Save' : 'Send';
   $('#private h2').replaceChildren(...(to ? [face(to.name), make('span', {}, 'Private with ', make('bdi', {}, titleOf(to)))] : []));
   if (!to) return;
-  const absence = away.has(to.name) ? 'Away: messages wait for their return' : 'No longer in the chat';
+  const absence = away.has(to.name) ? 'Away' : 'No longer in the chat';
   $('#private small').textContent = members.has(to.person) ? 'Here' : absence;
   Object.assign($('#mute'), { hidden: !to.person, textContent: isMuted(to) ? 'Unmute' : 'Mute' });
 }
@@ -58,6 +59,8 @@ export function showPrivate() {
   for (const [{ state }, line] of lines) {
     if (state && line.dataset.state !== state) place(line, (line.dataset.state = state));
   }
+  // A note from before the messages were loaded belongs behind those that are older.
+  for (const note of notes) if (note.key === shownKey) note.after ??= thread.findLast(({ message }) => Date.parse(message.sent_at) < note.at);
   /** @param {Whisper} [whisper] */
   const notesAfter = whisper => notes.filter(({ key, after }) => key === shownKey && after === whisper).map(({ element }) => element);
   setChildren($('#whispers ol'), [...notesAfter(), ...[...lines].flatMap(([whisper, line]) => [line, ...notesAfter(whisper)])]);
@@ -104,7 +107,7 @@ export async function toggleMute(conversation) {
 
 divertAnswers(element => {
   if (!chosen()) return false;
-  notes = [...notes, { key: keyOf(chosen()), after: [...lines.keys()].at(-1), element }].slice(-MAX_NOTES);
+  notes = [...notes, { key: keyOf(chosen()), after: [...lines.keys()].at(-1), at: memberTime(), element }].slice(-MAX_NOTES);
   following = true;
   showPrivate();
   return true;
@@ -120,4 +123,5 @@ $('#private-read').addEventListener('click', () => {
   scroll.focus();
 });
 scroll.addEventListener('scroll', () => (following = scroll.scrollHeight - scroll.scrollTop - scroll.clientHeight < NEAR));
-new ResizeObserver(() => following && toPrivateEnd()).observe(scroll);
+const resizes = new ResizeObserver(() => following && toPrivateEnd());
+for (const element of [scroll, $('#whispering')]) resizes.observe(element);

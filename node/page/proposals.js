@@ -1,9 +1,10 @@
 // Proposals, and the buttons that vote on them.
 
 /** @import { Proposal } from './api.js' */
+import { Refused, act, reason as reasonOf } from './api.js';
 import { $, button, find, make, show } from './dom.js';
-import { me } from './group.js';
-import { announce, attempt } from './log.js';
+import { isMe, me } from './group.js';
+import { announce } from './log.js';
 import { written } from './markup.js';
 import { list, visible } from './text.js';
 
@@ -20,6 +21,8 @@ export function resetProposals(reply) {
 export function updateProposal(proposal) {
   const { id, from, number, text, state, reason } = proposal, before = proposals.get(id);
   proposals.set(id, proposal);
+  // A complaint that something waits is out of date.
+  $('#proposals > p').textContent = '';
   const about = before ? '' : ` (${visible(text)})`;
   if (!before && state === 'open') announce(make('b', {}, from), ` proposes #${number}: ${visible(text)} `, mayVote(proposal) ? wayToVote(id) : '');
   else if (before?.state !== state) announce(`Proposal #${number}${about} ${state === 'failed' ? 'has' : 'is'} ${state}${reason ? `: ${visible(reason)}` : ''}`);
@@ -36,7 +39,25 @@ function display() {
 }
 
 /** @param {Proposal} proposal */
-const mayVote = ({ state, consents, waiting }) => me.isOwner && state === 'open' && [...consents, ...waiting].includes(me.name);
+const mayVote = ({ consent_ids, waiting_ids }) => me.isOwner && [...consent_ids, ...waiting_ids].some(isMe);
+
+/**
+ * Carries out a command, and shows its error beside the proposals. Resolves to true if the member has taken it.
+ * @param {Parameters<typeof act>[0]} command
+ */
+async function attempt(command) {
+  const complaint = $('#proposals > p');
+  complaint.textContent = '';
+  try {
+    await act(command);
+    return true;
+  } catch (error) {
+    complaint.textContent = reasonOf(error);
+    complaint.scrollIntoView({ block: 'nearest' });
+    // Without a quorum it waits, and must not be given again.
+    return error instanceof Refused && error.code === 'no_quorum';
+  }
+}
 
 /**
  * Creates a button that leads to the open proposals.
@@ -50,7 +71,7 @@ const wayToVote = id => Object.assign(button('Vote', () => {
 /** @param {Proposal} proposal */
 function card(proposal) {
   const { id, number, from, text, state, consents, waiting, reason } = proposal;
-  const consent = waiting.includes(me.name) ? button('Consent', () => attempt({ do: 'consent', proposal: id }), '') : '';
+  const consent = proposal.waiting_ids.some(isMe) ? button('Consent', () => attempt({ do: 'consent', proposal: id }), '') : '';
   const buttons = mayVote(proposal) ? [consent, button('Reject', () => attempt({ do: 'reject', proposal: id }))] : [];
   const all = consents.length + waiting.length;
   const open = `${consents.length} of ${all} consent${waiting.length ? `, ${list(waiting)} to go` : ''}`;
@@ -65,5 +86,10 @@ function card(proposal) {
 $('#propose').addEventListener('submit', async event => {
   event.preventDefault();
   const input = find(HTMLInputElement, '#propose input');
-  if (input.value.trim() && (await attempt({ do: 'propose', text: input.value }))) input.value = '';
+  if (input.readOnly || !input.value.trim()) return;
+  input.readOnly = true;
+  $('#propose button').textContent = 'Proposing…';
+  if (await attempt({ do: 'propose', text: input.value })) input.value = '';
+  input.readOnly = false;
+  $('#propose button').textContent = 'Propose';
 });

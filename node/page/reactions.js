@@ -50,7 +50,7 @@ export function showHolding(line, holding) {
 /** @param {Message} message */
 const versionsOf = ({ id, replaces = [] }) => [...replaces, id];
 
-/** @param {Message} message */
+/** @param {Pick<Message, 'index'>} message */
 export const rank = ({ index }) => index ?? Number.MAX_SAFE_INTEGER;
 
 /**

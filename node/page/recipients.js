@@ -81,8 +81,7 @@ export async function confirmRecipient(to) {
     instead = () => readdress(to, recipientOf(name, successor?.id));
     find(HTMLDialogElement, '#ask').close();
   });
-  const former = `Somebody else is called ${name} now, and this conversation is with the former ${name}. If both are gateway ` +
-    'clients, or members without a data directory, the chat cannot tell them apart.';
+  const former = `Somebody else is called ${name} now, and this conversation is with the former ${name}.`;
   const agrees = successor && to.id
     ? await ask(title, [make('p', {}, former), other], `Send to the former ${name}`)
     : await ask(title, [make('p', {}, 'This name has changed hands. Nothing has been sent, and your draft stays.')], 'Send anyway');

@@ -1,7 +1,6 @@
 // Reloads a page whose member went away while it was loading, as soon as that member is back.
 //
-// The server puts this script into the page itself, because a request for it could fail too. After any change, update its
-// hash in the content security policy (node/src/web/answer.rs).
+// The server puts this script into the page itself, because a request for it could fail too.
 {
   /** The pause before each try, and the longest wait for its answer, in ms. */
   const PAUSE = 3000;
@@ -14,7 +13,7 @@
     return fetch('./', { method: 'HEAD', cache: 'no-store', signal: request.signal }).then(({ ok }) => ok, () => false);
   };
 
-  // The errors of scripts and style sheets do not bubble, so they must be captured.
+  // The errors of scripts do not bubble, so they must be captured.
   addEventListener('error', async () => {
     const hasLoaded = document.readyState !== 'loading' && !document.querySelector('#loading');
     if (hasLoaded || isWaiting) return;

@@ -26,8 +26,8 @@ export function keep(key, content, at = content.outgoing?.writtenAt ?? Date.now(
   return true;
 }
 
-/** Returns the keys of the messages that this tab has in its outbox or as drafts. */
-export const keysInHand = () => [...tab.outbox, tab.draft, ...tab.drafts].flatMap(({ key }) => key ?? []);
+/** Returns the keys of the messages that this tab has in its outbox, or holds. */
+export const keysInHand = () => [...tab.outbox, ...tab.held].map(({ key }) => key);
 
 /** Takes private messages out of the storage until `restoreWithheld`. */
 export function withholdPrivate() {

@@ -2,18 +2,23 @@
 
 /** @import { Page } from './api.js' */
 /** @import { Before } from './history.js' */
+import { act } from './api.js';
 import { $, find, show } from './dom.js';
 import { chosen, open } from './drafts.js';
 import { startOf } from './history.js';
 import { highlight, patternOf } from './hits.js';
-import { attempt, jumpTo } from './log.js';
+import { jumpTo } from './log.js';
 import { isRetracted, lookUp, onAction, render } from './message.js';
+import { rank } from './reactions.js';
 import { hasRooms, openRoom, roomOf } from './rooms.js';
+import { originOf } from './timeline.js';
 import { recount } from './unread.js';
 
 const RESULTS = 100;
 
 const found = $('#found');
+
+let showCount = () => {};
 
 /**
  * @param {string} query
@@ -21,17 +26,22 @@ const found = $('#found');
  * @param {Before} [before] the position before which to look
  */
 async function search(query, room, before) {
-  /** @type {Page | null} */
-  const page = await attempt({ do: 'search', query, last: RESULTS, room, ...before });
-  if (!page) return close();
-  const entries = page.entries.filter(({ id, reaction }) => !isRetracted(id) && !reaction), count = entries.length;
+  /** @type {Page | Error} */
+  const outcome = await act({ do: 'search', query, last: RESULTS, room, ...before }).catch(error => error);
+  const page = outcome instanceof Error ? { entries: [], more: false } : outcome;
+  const entries = page.entries.filter(({ id, reaction }) => !isRetracted(id) && !reaction);
   const hasOlder = page.truncated || (page.more && page.entries.some(({ index }) => index));
-  const amount = `${count}${before ? ' older' : page.more || hasOlder ? ' or more' : ''} ${count === 1 ? 'message' : 'messages'}`;
-  const where = room ? ` in #${room}` : '';
-  const outcome = count ? `${amount} with “${query}”${where}` : `Nothing${where} has “${query}”`;
-  $('#found h2').textContent = page.incomplete ? `${outcome} so far. This member was still catching up, so search again in a moment.` : outcome;
-  Object.assign($('#everywhere'), { hidden: !room, onclick: () => search(query) });
+  showCount = () => {
+    const count = $('#found ol').childElementCount, where = room ? ` in #${room}` : '';
+    const amount = `${count}${before ? ' older' : page.more || hasOlder ? ' or more' : ''} ${count === 1 ? 'message' : 'messages'}`;
+    const summary = count ? `${amount} with “${query}”${where}` : `Nothing${where} has “${query}”`;
+    const caveat = page.incomplete ? ' so far. This member was still catching up, so search again in a moment.' : '';
+    $('#found h2').textContent = outcome instanceof Error ? `Nothing was searched: ${outcome.message}` : summary + caveat;
+  };
+  Object.assign($('#everywhere'), { hidden: !room || page !== outcome, onclick: () => search(query) });
+  entries.sort((one, other) => rank(originOf(one)) - rank(originOf(other)));
   $('#found ol').replaceChildren(...entries.reverse().map(entry => render(entry, { isResult: true })));
+  showCount();
   Object.assign($('#older'), { hidden: !hasOlder, onclick: () => search(query, room, startOf(page.entries)) });
   show('chat');
   found.hidden = false;
@@ -63,6 +73,8 @@ $('#search').addEventListener('submit', event => {
   const query = find(HTMLInputElement, '#search input').value.trim();
   if (query) search(query, hasRooms() && !chosen() ? openRoom : undefined);
 });
+// A retraction takes its message out of the results.
+new MutationObserver(() => showCount()).observe($('#found ol'), { childList: true });
 $('#found button').addEventListener('click', close);
 found.addEventListener('keydown', ({ key }) => key === 'Escape' && close());
 onAction('context', ({ id }) => leaveFor(id));

@@ -3,6 +3,7 @@
 // A guest's identity is in localStorage, so tabs share it. The owner's token never leaves its tab.
 
 /** @import { Message } from './api.js' */
+/** @import { Held } from './held.js' */
 /** @import { Guest } from './identity.js' */
 /** @import { Reading } from './reading.js' */
 import { PERSONAL, extendTrail, forgetGuest, guestOf, markOf, storeGuest, storedGuest } from './identity.js';
@@ -16,25 +17,24 @@ import { localStorage, parseJson, sessionStorage } from './storage.js';
  *   A message's `line` has its room's label. `typed` is the draft then.
  */
 /**
- * @typedef {{ person: string, name: string, id?: string, wasHere?: boolean }} Recipient
- *   With an `id`, nobody else of that name will do. `wasHere` is true if they were when the conversation was opened.
+ * @typedef {{ person: string, name: string, id?: string }} Recipient With an `id`, nobody else of that name will do.
  */
 /**
- * @typedef {{ text: string, command: boolean, to: Recipient | null, replyTo: string | null, room?: string, key?: string,
+ * @typedef {{ text: string, command: boolean, to: Recipient | null, replyTo: string | null, room?: string, hasGap?: boolean,
  *   editing?: { id: string, parked: { text: string, command: boolean } } }} Draft
  *   The main room's has no `room`. While `text` corrects a message, what was being written before is `parked`.
- *   A private message that has come back unsent keeps its `key` until its text changes.
+ *   It `hasGap` if the page may have missed some of its keys.
  */
 /** @typedef {{ message: Message, own: boolean, state?: string, read?: boolean, repeats?: string[] }} Whisper `repeats` are its other ids. */
 /** @typedef {'sound' | 'notify'} Setting */
 /**
  * @typedef {{ link: string, draft: Draft, outbox: Outgoing[], whispers: Whisper[], uploads?: string[], guest?: Guest,
  *   reading?: Reading, notifying?: string[], skew?: number, unsent?: string[], unanswered?: string[], unverified?: string,
- *   drafts: Draft[], namesakes: string[], stashed?: string[] }} Tab
+ *   drafts: Draft[], held: Held[], namesakes: string[], stashed?: string[] }} Tab
  *   `drafts` belong to the conversations that are not open. `namesakes` are people who took a name that was another's.
  *   `unverified` is the mark of the guest with whom this state has moved here, or who was refused, until the member accepts them.
  *   `unsent` has the public messages that waited under a former link or token. They are shown once, and never sent.
- *   `unanswered` has the commands and private lines on their way. Unlike `unsent`, they never pass to the next guest.
+ *   `unanswered` has what a move has brought only as text. Unlike `unsent`, it never passes to the next guest.
  *   `stashed` has the keys of the messages that have had a copy in this origin's storage.
  *   `reading` has moved here and waits to be taken up. `notifying` lists the origins at which notifications have worked.
  *   `skew` is the time in ms by which the member's clock is ahead of this device's.
@@ -59,7 +59,7 @@ export const MOVING_TIME = 15_000;
 export const blankDraft = () => ({ text: '', command: false, to: null, replyTo: null });
 
 /** The parts of a tab that may hold private text. */
-const nothingPrivate = () => ({ draft: blankDraft(), drafts: [], whispers: [], unanswered: [] });
+const nothingPrivate = () => ({ draft: blankDraft(), drafts: [], held: [], whispers: [], unanswered: [] });
 
 /**
  * @param {string} link
@@ -145,11 +145,11 @@ function restore() {
       if (moved[setting] || (isSame && setting in moved)) localStorage.setItem(setting, moved[setting] ? 'on' : '');
     }
     const { carried, ...rest } = moved.tab;
-    const { drafts = [], trail = [], inHand } = carried?.mark === markOf(moved.guest) ? carried : {};
+    const { drafts = [], trail = [], inHand, unanswered = rest.unanswered } = carried?.mark === markOf(moved.guest) ? carried : {};
     extendTrail(moved.guest, trail);
     // A page of 0.1.6 hands over the open draft here if it is a room's or a correction.
     if (inHand) rest.draft = inHand;
-    return { ...blank(''), ...rest, drafts, unverified: markOf(moved.guest), guest: isSame ? undefined : moved.guest };
+    return { ...blank(''), ...rest, drafts, unanswered, unverified: markOf(moved.guest), guest: isSame ? undefined : moved.guest };
   }
   const { savedBy, ...kept } = parseJson(sessionStorage.getItem('tab')) ?? {};
   if (kept.link?.startsWith(PERSONAL) && !kept.guest && !guestOf(kept.link)) delete kept.link;
@@ -177,8 +177,13 @@ const shortened = draft => ({ ...draft, text: draft.text.slice(0, MAX_KEPT_DRAFT
 
 const keptState = () => ({ ...tab, draft: shortened(tab.draft), drafts: tab.drafts.map(shortened) });
 
+let onLateChange = () => {};
+
+/** @param {() => void} listener is called in place of saving, from the start of a move */
+export const afterLeaving = listener => (onLateChange = listener);
+
 export function save() {
-  if (hasLeft) return;
+  if (hasLeft) return onLateChange();
   const withheld = tab.unverified ? blanks : {};
   // A tab has a few megabytes, and private lines give way first.
   for (const whispers of [tab.whispers, []]) {
@@ -242,14 +247,18 @@ export function signOut(unsent) {
  * @param {Reading} reading
  * @param {boolean} isRecorded whether that member has the private messages
  * @param {{ ticket: string, key: number[] }} seal keeps private text out of the browser's history
+ * @param {boolean} [hasGap] whether the person is typing
  */
-export function moveTo(url, reading, isRecorded, { ticket, key }) {
+export function moveTo(url, reading, isRecorded, { ticket, key }, hasGap = false) {
   const whispers = isRecorded ? [] : [...tab.whispers];
   const settings = Object.fromEntries(SETTINGS.map(setting => [setting, localStorage.getItem(setting)]));
   while (JSON.stringify(whispers).length > MAX_MOVED_WHISPERS) whispers.shift();
   const { drafts, link, outbox, ...state } = keptState();
-  const carried = guest && { mark: markOf(guest), drafts, trail: extendTrail(guest, [url]) };
-  const rest = { reading, ...state, whispers, carried };
+  state.draft.hasGap ||= hasGap;
+  const carried = guest && { mark: markOf(guest), drafts, trail: extendTrail(guest, [url]), unanswered: tab.unanswered ?? [] };
+  // A page of 0.1.6 can only show held lines as text.
+  const unanswered = [...(tab.unanswered ?? []), ...tab.held.map(({ draft, outgoing }) => draft?.text ?? outgoing?.line)];
+  const rest = { reading, ...state, whispers, unanswered, carried };
   const bytes = chacha20(new TextEncoder().encode(JSON.stringify(rest)), key);
   const sealed = btoa(Array.from(bytes, byte => String.fromCharCode(byte)).join(''));
   const open = { unanswered: ['Any draft from before the move'], carried: { mark: carried?.mark, trail: carried?.trail } };

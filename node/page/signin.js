@@ -2,7 +2,7 @@
 
 import { askAndSaveLink, requestPersistence } from './credentials.js';
 import { $, ask, make } from './dom.js';
-import { PERSONAL, guestOf, markOf, storeGuest, storedGuest } from './identity.js';
+import { PERSONAL, bequeathDrafts, guestOf, markOf, storeGuest, storedGuest } from './identity.js';
 import { hasEnded } from './refusal.js';
 import { forgetEverywhere, notCleared } from './signout.js';
 import { parseJson, sessionStorage } from './storage.js';
@@ -75,6 +75,8 @@ async function offer(token, bearer, current) {
   if (!agrees) return;
   // Nobody has asked the replaced person, so their link stays valid.
   const [missed] = replaced ? await Promise.all([forgetEverywhere(replaced), revoke(replaced, true)]) : [[]];
+  // This tab may never have heard that its link is replaced.
+  if (current.kind === 'replaced') bequeathDrafts(parseJson(sessionStorage.getItem('tab')) ?? {});
   sessionStorage.removeItem('tab');
   storeGuest({ link: PERSONAL + bearer.person, token });
   requestPersistence();

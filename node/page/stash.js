@@ -4,7 +4,10 @@
 import { localStorage, parseJson } from './storage.js';
 
 /** @typedef {{ outgoing: Outgoing, draft?: undefined } | { draft: Draft, outgoing?: undefined }} Content A private message is a draft. */
-/** @typedef {{ key: string, mark: string, person: string, at: number } & Content} Copy `mark` is that of its author's token. */
+/**
+ * @typedef {{ key: string, mark: string, person: string, at: number, wasOpen?: boolean } & Content} Copy
+ *   `mark` is that of its author's token. A draft that was never entered says if its conversation `wasOpen`.
+ */
 
 export const PREFIX = 'unsent:';
 

@@ -27,9 +27,9 @@ const gaps = new Map();
 
 /**
  * Returns where a message's first version stood.
- * @param {Message} message
+ * @param {Pick<Message, 'original' | 'index' | 'sent_at'>} message
  */
-const originOf = ({ original, index, sent_at }) => original ?? { index, sent_at };
+export const originOf = ({ original, index, sent_at }) => original ?? { index, sent_at };
 
 /**
  * Returns the line of a message. A correction from the stream learns its position from the version that it replaces.
@@ -105,7 +105,7 @@ export function interleave(lines, beyond, { hasEarlier, hasLater }) {
 }
 
 /**
- * Moves each correction to where its original stood, if that is within the window.
+ * Moves each correction to where its original stood, and leaves it out if that is not within the window.
  * @param {Line[]} lines
  * @param {Line[]} beyond
  * @param {boolean} hasEarlier
@@ -114,11 +114,11 @@ function reorder(lines, beyond, hasEarlier) {
   /** @type {(line: Line, correction: Line) => boolean} */
   const follows = (line, { message: { original }, at }) => (original?.index ? rank(line.message) > original.index : line.at > at);
   /** @param {Line} line */
-  const moves = line => line.message.original && !(hasEarlier && lines.length && follows(lines[0], line));
-  const moved = [...lines, ...beyond.filter(line => lines.some(other => follows(other, line)))].filter(moves);
+  const isWithin = line => line.message.original && !(hasEarlier && lines.length && follows(lines[0], line));
+  const moved = [...lines, ...beyond.filter(line => lines.some(other => follows(other, line)))].filter(isWithin);
   moved.sort((one, other) => (one.message.original?.index ?? NaN) - (other.message.original?.index ?? NaN) || one.at - other.at);
   const ordered = [];
-  for (const line of lines.filter(each => !moves(each))) {
+  for (const line of lines.filter(({ message }) => !message.original)) {
     while (moved.length && follows(line, moved[0])) ordered.push(...moved.splice(0, 1));
     ordered.push(line);
   }

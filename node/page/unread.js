@@ -16,18 +16,20 @@ import { hasQuorum } from './quorum.js';
 import {
   advance, closeCalls, isRead, isRoomMuted, onReadElsewhere, positionIn, readCalls, readThrough, reading, record, roomOfCall,
 } from './reading.js';
+import { rank } from './reactions.js';
 import { acknowledge, report } from './receipts.js';
 import { showRooms } from './roomlist.js';
 import { MAIN, exists, onRooms, openRoom, roomOf } from './rooms.js';
 import { capped } from './text.js';
+import { originOf } from './timeline.js';
 import { onWhispers, reviewWhispers } from './whispers.js';
 
 /** The most unread messages that are counted in a room. */
 export const MAX_UNREAD = 5000;
 
-/** @typedef {Pick<Message, 'id' | 'index' | 'sent_at' | 'room'>} Counted */
+/** @typedef {Pick<Message, 'id' | 'index' | 'sent_at' | 'room' | 'original'>} Counted */
 /**
- * @typedef {{ id: string, at: number, isReached: boolean, skipped: number }} Marker
+ * @typedef {{ id: string, place: Counted, isReached: boolean, skipped: number }} Marker
  *   The first unread message. `skipped` counts those that the reader has passed without seeing it.
  */
 /** @typedef {{ unread: Map<string, Counted>, marker: Marker | null }} Backlog */
@@ -58,6 +60,26 @@ function backlogOf(room) {
 const callsIn = room => reading.calls.filter(id => (exists(roomOfCall(id)) ? roomOfCall(id) : MAIN) === room);
 
 /**
+ * Returns true if a message stands above another. A correction stands where its original stood.
+ * @param {Counted} one
+ * @param {Counted} other
+ */
+function precedes(one, other) {
+  const [first, second] = [one, other].map(originOf);
+  return (rank(first) - rank(second) || Date.parse(first.sent_at) - Date.parse(second.sent_at)) < 0;
+}
+
+/**
+ * Moves the marker to the first unread message, or removes it.
+ * @param {Backlog} backlog
+ */
+function markFirst(backlog) {
+  let place;
+  for (const message of backlog.unread.values()) if (!place || precedes(message, place)) place = message;
+  backlog.marker = backlog.marker && place ? { ...backlog.marker, id: place.id, place } : null;
+}
+
+/**
  * Counts a message as unread.
  * @param {Message} message
  * @param {boolean} isLive A message that arrives before the reader's eyes needs no marker.
@@ -68,15 +90,16 @@ export function count(message, isLive) {
   const { unread, marker } = backlog;
   // The member may have learnt of the room only after the message.
   if (room) forget(backlogOf(MAIN), id);
-  const wasUnread = replaces.filter(earlier => unread.delete(earlier)).length > 0;
+  const earlier = replaces.map(version => unread.get(version)).find(Boolean);
+  const place = { id, index, sent_at, room, original: earlier ? originOf(earlier) : message.original };
+  const wasUnread = replaces.filter(version => unread.delete(version)).length > 0;
   if (marker && replaces.includes(marker.id)) marker.id = id;
   if (unread.has(id) || unread.size >= MAX_UNREAD || (replaces.length && !wasUnread && (isLive || wasRead(message)))) return;
-  const at = Date.parse(sent_at);
-  const isFirst = !marker || (marker.isReached && unread.size === 0) || (!isLive && at < marker.at);
+  const isFirst = !marker || (marker.isReached && unread.size === 0) || (!isLive && precedes(place, marker.place));
   if (isFirst && !(isLive && isPresent() && isWatched(roomOf(message)))) {
-    backlog.marker = { id, at, isReached: false, skipped: marker?.isReached ? 0 : marker?.skipped ?? 0 };
+    backlog.marker = { id, place, isReached: false, skipped: marker?.isReached ? 0 : marker?.skipped ?? 0 };
   }
-  unread.set(id, { id, index, sent_at, room });
+  unread.set(id, place);
   recount();
 }
 
@@ -94,8 +117,11 @@ const wasRead = correction => correction.replaces?.some(id => isRead({ ...correc
 export function placed(id, index) {
   latest = Math.max(latest, index);
   for (const backlog of backlogs.values()) {
-    const message = backlog.unread.get(id);
+    const { marker } = backlog, message = backlog.unread.get(id);
+    if (marker?.place.id === id) marker.place.index = index;
     if (message) dropRead(backlog, [Object.assign(message, { index })]);
+    // Messages may be confirmed in another order than they arrived in.
+    if (message && marker && !marker.isReached && backlog.unread.has(id) && precedes(message, marker.place)) markFirst(backlog);
   }
   recount();
 }
@@ -119,9 +145,7 @@ export function discount(id) {
  */
 function forget(backlog, id) {
   backlog.unread.delete(id);
-  if (backlog.marker?.id !== id) return;
-  const [next] = backlog.unread.keys();
-  backlog.marker = next ? { ...backlog.marker, id: next } : null;
+  if (backlog.marker?.id === id) markFirst(backlog);
 }
 
 /**
@@ -133,9 +157,7 @@ function dropRead(backlog, messages) {
   const { unread, marker } = backlog;
   const before = unread.size;
   for (const message of messages) if (isRead(message)) unread.delete(message.id);
-  if (!marker || marker.skipped || unread.size === before || unread.has(marker.id)) return;
-  const [next] = unread.values();
-  backlog.marker = next ? { ...marker, id: next.id, at: Date.parse(next.sent_at) } : null;
+  if (marker && !marker.skipped && unread.size < before && !unread.has(marker.id)) markFirst(backlog);
 }
 
 /** Shows what another tab or device has read or muted. Reading here would answer its change with another. */

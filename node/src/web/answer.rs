@@ -15,20 +15,11 @@ use hyper::header::{
 use hyper::{Response, StatusCode};
 
 use super::callers::Pass;
-use super::files::{File, PROBE};
+use super::files::{File, POLICY, PROBE};
 use super::guard::Refusal;
 use super::stream::EventStream;
 use super::tally::Share;
 use crate::command::json::{self, Wishes};
-
-/// A browser takes code and styles from this member alone, and shows the page in no other.
-///
-/// The hash allows the only inline script: `openssl sha256 -binary node/page/recovery.js | base64`.
-const POLICY: HeaderValue = HeaderValue::from_static(
-    "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src blob: data:; \
-     frame-ancestors 'none'; base-uri 'none'; form-action 'none'; \
-     script-src-elem 'self' 'sha256-NgFOzp7Zq5vZnqybI7LjN2ADpFkBFIMofbKlUEB7ZHI='",
-);
 
 /// The policy of the worker that asks which other members are alive. It alone may reach them, and it knows no token.
 const PROBE_POLICY: HeaderValue = HeaderValue::from_static("default-src 'none'; connect-src http: https:");
@@ -87,7 +78,7 @@ fn new(status: StatusCode, kind: &'static str, content: Content) -> Response<Con
     *answer.status_mut() = status;
     let headers = answer.headers_mut();
     headers.insert(CONTENT_TYPE, HeaderValue::from_static(kind));
-    headers.insert(CONTENT_SECURITY_POLICY, POLICY);
+    headers.insert(CONTENT_SECURITY_POLICY, HeaderValue::from_static(&POLICY));
     headers.insert(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
     headers.insert(REFERRER_POLICY, HeaderValue::from_static("no-referrer"));
     headers.insert(RESOURCE_POLICY, HeaderValue::from_static("same-origin"));

@@ -3,6 +3,9 @@
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::sync::LazyLock;
 
+use data_encoding::BASE64;
+use sha2::{Digest as _, Sha256};
+
 /// A file of the page.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct File {
@@ -14,19 +17,42 @@ pub(super) struct File {
 /// The path of the worker that looks for other members.
 pub(super) const PROBE: &str = "/probe.js";
 
+/// The script that must run even if nothing else loads.
+const RECOVERY: &str = include_str!("../../page/recovery.js");
+
+/// The script that must run before the first key is pressed.
+const EARLY_KEYS: &str = include_str!("../../page/earlykeys.js");
+
+/// A browser drops keys until it has painted the page, and paints nothing while a style sheet loads. So the styles are in
+/// the page itself.
+const STYLES: &str = concat!(
+    include_str!("../../page/page.css"),
+    include_str!("../../page/messages.css"),
+    include_str!("../../page/narrow.css")
+);
+
 static INDEX: LazyLock<String> = LazyLock::new(|| {
-    include_str!("../../page/index.html").replace("/* recovery.js */", include_str!("../../page/recovery.js"))
+    include_str!("../../page/index.html")
+        .replace("/* recovery.js */", RECOVERY)
+        .replace("/* earlykeys.js */", EARLY_KEYS)
+        .replace("/* page.css, messages.css and narrow.css */", STYLES)
+});
+
+/// The content security policy. A browser takes code and styles from this member alone, and shows the page in no other.
+pub(super) static POLICY: LazyLock<String> = LazyLock::new(|| {
+    let [styles, recovery, early_keys] =
+        [STYLES, RECOVERY, EARLY_KEYS].map(|text| BASE64.encode(&Sha256::digest(text)));
+    format!(
+        "default-src 'none'; script-src 'self'; connect-src 'self'; img-src blob: data:; frame-ancestors 'none'; \
+         base-uri 'none'; form-action 'none'; style-src 'sha256-{styles}'; \
+         script-src-elem 'self' 'sha256-{recovery}' 'sha256-{early_keys}'"
+    )
 });
 
 macro_rules! files {
-    ($($sheet:literal)*; $($module:literal)*) => {
+    ($($module:literal)*) => {
         vec![
             File { path: "/", kind: "text/html; charset=utf-8", text: &INDEX },
-            $(File {
-                path: concat!("/", $sheet, ".css"),
-                kind: "text/css; charset=utf-8",
-                text: include_str!(concat!("../../page/", $sheet, ".css")),
-            },)*
             $(File {
                 path: concat!("/", $module, ".js"),
                 kind: "text/javascript; charset=utf-8",
@@ -38,15 +64,14 @@ macro_rules! files {
 
 static FILES: LazyLock<Vec<File>> = LazyLock::new(|| {
     files!(
-        "messages" "narrow" "page";
         "account" "alertlist" "alertreply" "alerts" "api" "attachment" "attention" "board" "caller" "calls" "cards"
         "clock" "complete" "compose" "connection" "conversations" "credentials" "dom" "drafts" "drawer" "emphasis"
-        "events" "files" "forms" "gist" "group" "guess" "history" "hits" "identity" "leaving" "lines" "links" "log"
-        "lost" "markup" "message" "navigation" "notifications" "notifier" "outbox" "page" "people" "permalink" "photo"
-        "picker" "picture" "presence" "private" "probe" "proposals" "quorum" "reactions" "reading" "receipts"
-        "recipients" "refusal" "removal" "roomlist" "roommenu" "rooms" "roster" "safekeeping" "search" "session"
-        "signin" "signout" "sound" "start" "stash" "storage" "structure" "syntax" "taking" "text" "ticker" "timeline"
-        "tokens" "topic" "unread" "unsent" "whispers"
+        "events" "files" "forms" "gist" "group" "guess" "held" "history" "hits" "identity" "leaving" "lines" "links"
+        "log" "lost" "markup" "message" "move" "navigation" "notifications" "notifier" "outbox" "page" "people"
+        "permalink" "photo" "picker" "picture" "presence" "private" "probe" "proposals" "quorum" "reactions" "reading"
+        "receipts" "recipients" "refusal" "removal" "roomlist" "roommenu" "rooms" "roster" "safekeeping" "search"
+        "session" "signin" "signout" "sound" "start" "stash" "storage" "structure" "syntax" "taking" "text" "ticker"
+        "timeline" "tokens" "toolbar" "topic" "unread" "unsent" "whispers"
     )
 });
 

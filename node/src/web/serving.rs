@@ -128,6 +128,7 @@ async fn follow(mut updates: Updates, server: &Rc<Server>, changes: &Sender<()>)
                 // The very next message may mention a new account.
                 if std::mem::replace(&mut known, accounts()) != known {
                     refresh_audience(server).await;
+                    has_new_names = true;
                 }
                 let count = server.node.lobby().guests().removal_count();
                 has_new_names |= std::mem::replace(&mut removals, count) != count;
