@@ -3,21 +3,20 @@
 use std::net::{Ipv4Addr, TcpStream};
 use std::path::Path;
 use std::process::Command;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Mutex, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
-use crate::bell::Bell;
+use crate::desktop::Desktop;
 use crate::http::{attempt, exchange};
 use crate::ports;
 use crate::process::Process;
 
-/// The programs of Debian's packages `chromium-driver`, `webkit2gtk-driver` and `xvfb`.
+/// The programs of Debian's packages `chromium-driver` and `webkit2gtk-driver`.
 const CHROMIUM_DRIVER: &str = "chromedriver";
 const WEBKIT_DRIVER: &str = "WebKitWebDriver";
-const DISPLAY_SERVER: &str = "Xvfb";
 
 /// The GTK browser's toolbar keeps its window wider than a phone, so the page is magnified by this factor.
 const WEBKIT_SCALE: f64 = 1.5;
@@ -31,7 +30,7 @@ static STARTING: Mutex<()> = Mutex::new(());
 
 /// The longest wait for a page. Four browsers and their unoptimised members share two cores, so a step that takes two
 /// seconds alone can take over ten. It stays below the half minute after which the page asks again by itself.
-const PATIENCE: Duration = Duration::from_secs(25);
+pub(crate) const PATIENCE: Duration = Duration::from_secs(25);
 
 /// The time between looks at a page, which reports nothing by itself.
 const POLL: Duration = Duration::from_millis(20);
@@ -46,7 +45,6 @@ pub struct Browser {
     port: u16,
     session: String,
     _driver: Process,
-    _display: Option<Process>,
 }
 
 impl Browser {
@@ -65,27 +63,46 @@ impl Browser {
         let arguments =
             ["--headless=new", "--no-sandbox", "--disable-dev-shm-usage", "--disable-gpu", NO_PRELOADING, &size];
         let capabilities = json!({"acceptInsecureCerts": true, "goog:chromeOptions": {"args": arguments}});
-        let browser = Self::start(&mut Command::new(CHROMIUM_DRIVER), &capabilities, None);
+        let browser = Self::start(&mut Command::new(CHROMIUM_DRIVER), &capabilities);
         browser.resize((width, height));
         browser.act("/url", &json!({"url": url}));
         Some(browser)
     }
 
-    /// Opens a page in the GTK port of Safari's engine, with its caches in an empty directory.
+    /// Opens a page in a window of Chromium, as a person's browser would.
     ///
     /// # Panics
     ///
     /// See [`Browser::open`], which also says when this returns `None`.
-    pub fn open_webkit(url: &str, (width, height): (u32, u32), home: &Path) -> Option<Self> {
-        if !is_installed(WEBKIT_DRIVER, "webkit2gtk-driver") || !is_installed(DISPLAY_SERVER, "xvfb") {
+    pub fn open_on(url: &str, desktop: &Desktop) -> Option<Self> {
+        if !is_installed(CHROMIUM_DRIVER, "chromium chromium-driver") {
             return None;
         }
         let _alone = STARTING.lock().unwrap_or_else(PoisonError::into_inner);
-        let (display, name) = start_display();
+        let arguments = ["--no-sandbox", "--disable-dev-shm-usage", "--disable-gpu", NO_PRELOADING];
+        // The driver would otherwise let keys reach a page that is not painted yet.
+        let options = json!({"args": arguments, "excludeSwitches": ["allow-pre-commit-input"]});
+        let mut driver = Command::new(CHROMIUM_DRIVER);
+        desktop.host(&mut driver);
+        let browser = Self::start(&mut driver, &json!({"goog:chromeOptions": options}));
+        browser.act("/url", &json!({"url": url}));
+        Some(browser)
+    }
+
+    /// Opens a page in the GTK port of Safari's engine, which needs a window. Its caches go to an empty directory.
+    ///
+    /// # Panics
+    ///
+    /// See [`Browser::open`], which also says when this returns `None`.
+    pub fn open_webkit(url: &str, (width, height): (u32, u32), home: &Path, desktop: &Desktop) -> Option<Self> {
+        if !is_installed(WEBKIT_DRIVER, "webkit2gtk-driver") {
+            return None;
+        }
+        let _alone = STARTING.lock().unwrap_or_else(PoisonError::into_inner);
         let mut driver = Command::new(WEBKIT_DRIVER);
-        driver.env("HOME", home).env("DISPLAY", name).env("GDK_BACKEND", "x11");
-        driver.env("GDK_DPI_SCALE", WEBKIT_SCALE.to_string());
-        let browser = Self::start(&mut driver, &json!({"acceptInsecureCerts": true}), Some(display));
+        desktop.host(&mut driver);
+        driver.env("HOME", home).env("GDK_DPI_SCALE", WEBKIT_SCALE.to_string());
+        let browser = Self::start(&mut driver, &json!({"acceptInsecureCerts": true}));
         let [width, height] = [width, height].map(|length| (f64::from(length) * WEBKIT_SCALE).round());
         browser.act("/window/rect", &json!({"width": width, "height": height}));
         browser.act("/url", &json!({"url": url}));
@@ -93,7 +110,7 @@ impl Browser {
     }
 
     /// Starts a driver, and through it a browser.
-    fn start(command: &mut Command, capabilities: &Value, display: Option<Process>) -> Self {
+    fn start(command: &mut Command, capabilities: &Value) -> Self {
         let name = command.get_program().to_string_lossy().into_owned();
         // With port 0, Chromium's driver takes a free port of IPv6, and exits if a connection has that number in IPv4.
         let port = ports::free();
@@ -104,7 +121,7 @@ impl Browser {
             assert!(began.elapsed() < START, "{name} does not start within {START:?}");
             thread::sleep(POLL);
         }
-        let mut browser = Self { port, session: String::new(), _driver: driver, _display: display };
+        let mut browser = Self { port, session: String::new(), _driver: driver };
         let session = browser.command("POST", "/session", &json!({"capabilities": {"alwaysMatch": capabilities}}));
         session["sessionId"].as_str().expect("a session has an id").clone_into(&mut browser.session);
         browser
@@ -201,6 +218,36 @@ impl Browser {
         self.act("/actions", &json!({"actions": [{"type": "key", "id": "keyboard", "actions": keys}]}));
     }
 
+    /// Moves the mouse to the middle of the element that a selector finds, and clicks whatever is there. For Chromium.
+    pub fn click(&self, selector: &str) {
+        let [x, y] = self.middle_of(selector);
+        self.develop("Input.dispatchMouseEvent", &json!({"type": "mouseMoved", "x": x, "y": y}));
+        for kind in ["mousePressed", "mouseReleased"] {
+            let press = json!({"type": kind, "x": x, "y": y, "button": "left", "clickCount": 1});
+            self.develop("Input.dispatchMouseEvent", &press);
+        }
+    }
+
+    /// Does the same with a finger.
+    pub fn tap(&self, selector: &str) {
+        let [x, y] = self.middle_of(selector);
+        self.develop("Emulation.setTouchEmulationEnabled", &json!({"enabled": true}));
+        self.develop("Input.dispatchTouchEvent", &json!({"type": "touchStart", "touchPoints": [{"x": x, "y": y}]}));
+        self.develop("Input.dispatchTouchEvent", &json!({"type": "touchEnd", "touchPoints": []}));
+    }
+
+    /// Returns the middle of an element's first row.
+    fn middle_of(&self, selector: &str) -> [f64; 2] {
+        let element = format!("document.querySelector({})", json!(selector));
+        self.until(&format!("{element}?.checkVisibility({{visibilityProperty: true}})"));
+        let middle = self.run(&format!(
+            "{element}.scrollIntoView({{block: 'nearest'}});
+             const [{{x, y, width, height}}] = {element}.getClientRects();
+             return [x + width / 2, y + height / 2]"
+        ));
+        serde_json::from_value(middle).expect("they are two numbers")
+    }
+
     /// Gives a command of Chromium's own protocol for developers.
     pub fn develop(&self, command: &str, parameters: &Value) -> Value {
         self.act("/goog/cdp/execute", &json!({"cmd": command, "params": parameters}))
@@ -227,24 +274,12 @@ impl Browser {
 }
 
 /// Returns true if a program is installed. Otherwise it says that the test is skipped.
-fn is_installed(program: &str, packages: &str) -> bool {
+pub(crate) fn is_installed(program: &str, packages: &str) -> bool {
     let is_there = Command::new(program).arg("--help").output().is_ok();
     if !is_there {
         testkit::skip(format!("{program} is missing (apt-get install {packages})"));
     }
     is_there
-}
-
-/// Starts a display without a screen, since the GTK browser cannot do without a window. Returns it with its name.
-fn start_display() -> (Process, String) {
-    let bell = Arc::<Bell>::default();
-    let mut command = Command::new(DISPLAY_SERVER);
-    // It prints a free number. With only an abstract socket, it leaves no file behind when it is killed.
-    command.args(["-displayfd", "1", "-nolisten", "tcp", "-nolisten", "unix", "-screen", "0", "2000x1400x24"]);
-    let display = Process::start(DISPLAY_SERVER, &mut command, bell.clone(), |_| ());
-    let number = bell.wait(START, || display.stdout().pop());
-    let number = number.unwrap_or_else(|| panic!("{DISPLAY_SERVER} does not start within {START:?}"));
-    (display, format!(":{number}"))
 }
 
 impl Drop for Browser {

@@ -1,4 +1,4 @@
-//! Firefox without a window, driven over Marionette, since Debian has no WebDriver for it:
+//! Firefox, driven over Marionette, since Debian has no WebDriver for it:
 //! <https://firefox-source-docs.mozilla.org/remote/marionette/Protocol.html>.
 
 use std::fs;
@@ -12,7 +12,9 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
-use crate::bell::{Bell, PATIENCE};
+use crate::bell::Bell;
+use crate::browser::PATIENCE;
+use crate::desktop::Desktop;
 use crate::process::Process;
 
 /// The program of Debian's package of the same name.
@@ -39,13 +41,26 @@ impl Firefox {
     ///
     /// Firefox does not start, or it is missing and `MESH_REQUIRE_TOOLS=1` asks that nothing be skipped.
     pub fn open(url: &str, home: &Path) -> Option<Self> {
+        Self::open_on(url, home, None)
+    }
+
+    /// Does the same, in a window if there is a desktop.
+    ///
+    /// # Panics
+    ///
+    /// See [`Firefox::open`].
+    pub fn open_on(url: &str, home: &Path, desktop: Option<&Desktop>) -> Option<Self> {
         if Command::new(PROGRAM).arg("--version").output().is_err() {
             testkit::skip(format!("{PROGRAM} is missing (apt-get install {PROGRAM})"));
             return None;
         }
         fs::write(home.join("user.js"), preferences(home)).expect("the profile can be written");
         let mut command = Command::new(PROGRAM);
-        command.env("HOME", home).args(["--headless", "--marionette", "--no-remote", "--profile"]).arg(home);
+        command.env("HOME", home).args(["--marionette", "--no-remote", "--profile"]).arg(home);
+        match desktop {
+            Some(desktop) => desktop.host(&mut command),
+            None => _ = command.arg("--headless"),
+        }
         let bell = Arc::<Bell>::default();
         let process = Process::start(PROGRAM, &mut command, bell.clone(), |_| ());
         let port = |line: &String| line.split_once("Listening on port ")?.1.parse::<u16>().ok();
@@ -69,7 +84,7 @@ impl Firefox {
     ///
     /// # Panics
     ///
-    /// It is not within [`PATIENCE`].
+    /// It is not within 25 s.
     pub fn until(&mut self, expression: &str) {
         let script = json!({"script": format!("return Boolean({expression})"), "args": []});
         let began = Instant::now();

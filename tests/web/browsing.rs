@@ -55,6 +55,10 @@ pub(crate) fn holds(browser: &Browser, text: &str) -> bool {
     browser.run(&format!("return document.body.textContent.includes({})", json!(text))) == true
 }
 
+/// An expression that sends the line which Enter has held back after a move, and is true once nothing is held or in doubt.
+pub(crate) const SENDS_HELD_LINE: &str = "!document.querySelector('#unsent button')?.click() && \
+    document.querySelector('#unsent').hidden && document.querySelector('#gap').hidden";
+
 /// Types `/exit`, and agrees to what the page says of it.
 pub(crate) fn exit(browser: &Browser) {
     browser.run("document.querySelector('#text').value = ''");

@@ -7,6 +7,7 @@ use mesh_tests::http::Visitor;
 use mesh_tests::places::{eventually, until_voters};
 use serde_json::json;
 
+use crate::browsing::SENDS_HELD_LINE;
 use crate::mesh;
 
 /// A picture of one pixel.
@@ -45,6 +46,7 @@ fn a_guest_joins_chats_shares_a_picture_and_moves() {
     firefox.until(&format!("location.port !== '{port}' && document.querySelector('#people li')"));
     firefox.shows("Anybody there?");
     say(&mut firefox, "here");
+    firefox.until(SENDS_HELD_LINE);
     assert_eq!(bob.hears("Still here")["from"], "dora");
 }
 

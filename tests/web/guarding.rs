@@ -62,12 +62,12 @@ fn a_request_needs_the_right_host_origin_type_method_and_token() {
 fn every_answer_tells_the_browser_to_trust_nothing_else() {
     let mesh = mesh(&["alice"]);
     let owner = Visitor::owner(mesh.peer("alice"));
-    for path in ["/", "/page.js", "/page.css", "/nothing", "/health", "/metrics"] {
+    for path in ["/", "/page.js", "/nothing", "/health", "/metrics"] {
         let answer = owner.get(path);
         for header in [
-            "content-security-policy: default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; \
-             img-src blob: data:; frame-ancestors 'none'; base-uri 'none'; form-action 'none'; \
-             script-src-elem 'self' 'sha256-",
+            "content-security-policy: default-src 'none'; script-src 'self'; connect-src 'self'; \
+             img-src blob: data:; frame-ancestors 'none'; base-uri 'none'; form-action 'none'; style-src 'sha256-",
+            "='; script-src-elem 'self' 'sha256-",
             "x-content-type-options: nosniff",
             "referrer-policy: no-referrer",
             "cross-origin-resource-policy: same-origin",

@@ -11,7 +11,7 @@ use mesh_tests::places::{history, place_of, until_nobody_misses, until_voters};
 use mesh_tests::{Launch, Peer};
 use serde_json::json;
 
-use crate::browsing::{DESK, PRIVATE_LINES, converse, exit, holds, join, lines};
+use crate::browsing::{DESK, PRIVATE_LINES, SENDS_HELD_LINE, converse, exit, holds, join, lines};
 use crate::mesh;
 
 #[test]
@@ -48,6 +48,7 @@ fn a_guest_types_on_while_one_member_after_the_other_dies_or_hangs() {
         testkit::timing("the move", began.elapsed(), Duration::from_secs(if dies { 3 } else { 10 }));
         assert_eq!(browser.run("return document.querySelector('#text').value"), *draft);
         browser.types("#text", "\n");
+        browser.until(SENDS_HELD_LINE);
         assert_eq!(others[1].hears(draft)["from"], "dora");
         said.extend(texts);
         if dies {
@@ -162,6 +163,8 @@ fn the_address_of_a_move_shows_nothing_private_once_its_guest_has_left() {
     alice.kill();
     browser.until_anywhere(&format!("location.port === '{port}' && document.querySelector('#people li')"));
     let address = browser.run("return performance.getEntriesByType('navigation')[0].name");
+    // This ends the line that was being written during the move.
+    browser.types("#text", "\n");
     exit(&browser);
     browser.until_anywhere("document.querySelector('#join').open");
     browser.new_tab(address.as_str().unwrap());
@@ -201,6 +204,7 @@ fn a_guest_moves_although_their_member_was_cut_off_before_it_died() {
     bob.resume();
     browser.until_anywhere(&format!("location.port === '{port}' && document.querySelector('#people li')"));
     browser.types("#text", "still here\n");
+    browser.until(SENDS_HELD_LINE);
     assert_eq!(bob.hears("still here")["from"], "dora");
 }
 

@@ -137,8 +137,9 @@ fn unanswered_commands_and_private_lines_are_shown_after_a_reload() {
     browser.types("#text", &format!("{typed}\n"));
     browser.run("location.reload()");
     browser.until_anywhere("!window.direct && document.querySelector('#people li')");
-    browser.shows("This may not have been sent:\n/nick dorothy");
-    browser.until("/@msg alice one.*@msg alice two/.test(document.querySelector('#unsent').textContent)");
+    browser.shows("This may not have been sent");
+    browser
+        .until("/@msg alice one.*@msg alice two.*\\/nick dorothy/.test(document.querySelector('#unsent').textContent)");
 }
 
 #[test]

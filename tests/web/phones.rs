@@ -181,7 +181,7 @@ fn accents_in_a_name_do_not_cover_other_lines() {
 fn a_page_that_lacks_a_file_says_so_and_reloads_by_itself() {
     let mesh = mesh(&["alice"]);
     let link = mesh.peer("alice").ask(json!({"do": "web"})).text("link");
-    for lost in [&["*/outbox.js"][..], &["*/signin.js"], &["*.js", "*.css"]] {
+    for lost in [&["*/outbox.js"][..], &["*/signin.js"], &["*.js"]] {
         let Some(browser) = Browser::open("about:blank", PHONE) else { return };
         browser.develop("Network.enable", &json!({}));
         browser.develop("Network.setBlockedURLs", &json!({"urls": lost}));

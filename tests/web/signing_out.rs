@@ -3,6 +3,7 @@
 #![cfg(test)]
 
 use mesh_tests::browser::Browser;
+use mesh_tests::desktop::Desktop;
 use mesh_tests::firefox::Firefox;
 use mesh_tests::http::Visitor;
 use mesh_tests::places::eventually;
@@ -75,8 +76,9 @@ fn in_chromium_a_sign_out_after_a_move_reaches_the_member_that_was_down() {
 
 #[test]
 fn in_webkit_a_sign_out_after_a_move_reaches_the_member_that_was_down() {
+    let Some(desktop) = Desktop::start() else { return };
     sign_out_while_the_first_member_is_down(|url, mesh| {
-        Some(Box::new(Browser::open_webkit(url, DESK, mesh.home().dir())?))
+        Some(Box::new(Browser::open_webkit(url, DESK, mesh.home().dir(), &desktop)?))
     });
 }
 

@@ -115,7 +115,7 @@ fn a_move_brings_what_is_unsent_and_leaves_no_private_text_in_its_address() {
     browser.until("window.keyOfMove === null");
     browser.shows("psst");
     bob.hears("queued");
-    browser.types("#text", "\n");
+    click(&browser, "#unsent button");
     bob.wait("the private message", |event| event.is("private") && event["text"] == "queued too");
 }
 

@@ -5,9 +5,10 @@
 use std::fs;
 
 use mesh_tests::browser::Browser;
+use mesh_tests::desktop::Desktop;
 use serde_json::json;
 
-use crate::browsing::PHONE;
+use crate::browsing::{PHONE, SENDS_HELD_LINE};
 use crate::crew::durable_mesh;
 use crate::firefox::GIF;
 use crate::signing_in::{AGREE, IS_CONNECTED, add, page_of, until_text};
@@ -22,7 +23,8 @@ fn a_person_joins_signs_in_shares_a_picture_writes_privately_and_moves() {
     let home = tempfile::tempdir().unwrap();
     let page = page_of(alice);
     let link = alice.ask(json!({"do": "web"})).text("link");
-    let Some(browser) = Browser::open_webkit(&link, PHONE, home.path()) else { return };
+    let Some(desktop) = Desktop::start() else { return };
+    let Some(browser) = Browser::open_webkit(&link, PHONE, home.path(), &desktop) else { return };
     browser.until("document.querySelector('#join').open");
     browser.types("#join input", &format!("dora{ENTER}"));
     browser.until(IS_CONNECTED);
@@ -59,5 +61,6 @@ fn a_person_joins_signs_in_shares_a_picture_writes_privately_and_moves() {
     browser.until_anywhere(&format!("location.href !== '{page}' && {IS_CONNECTED}"));
     browser.shows("psst");
     browser.types("#text", &format!("here{ENTER}"));
+    browser.until(SENDS_HELD_LINE);
     bob.wait("the answer", |event| event.is("private") && event["text"] == "Still here");
 }
