@@ -4,7 +4,7 @@
 /** @import { Draft, Outgoing, Recipient } from './session.js' */
 import { leave } from './account.js';
 import { listAsText } from './alertlist.js';
-import { Refused, act, isTemporary, memberTime, newKey, reason } from './api.js';
+import { Refused, act, isTemporary, newKey, reason } from './api.js';
 import { completes } from './complete.js';
 import { share } from './connection.js';
 import { $, ask, find, make, openDialog } from './dom.js';
@@ -148,10 +148,10 @@ async function deliver(line, chosen, key) {
   const to = current(chosen.person ? chosen : await lookUpRecipient(chosen.name));
   const verdict = await confirmRecipient(to);
   if (verdict !== true) throw new Withheld(verdict || undefined);
-  const began = Date.now();
-  noteAttempt(key, line, to.id);
-  const { message: id, state, mentions } = await act({ do: 'msg', to: to.id ?? to.name, text: line, keep: true, key });
-  const sent_at = new Date(memberTime(began)).toISOString();
+  // The reader knows a repeat by its time, whichever member sends it.
+  const written_ms = noteAttempt(key, line, to.id);
+  const { message: id, state, mentions } = await act({ do: 'msg', to: to.id ?? to.name, text: line, keep: true, key, written_ms });
+  const sent_at = new Date(written_ms).toISOString();
   share({ event: 'whispered', message: { id, from: me.name, to: to.name, to_id: to.id, text: line, sent_at, mentions }, own: true, state });
   // With the list in a closed drawer, a `/msg` would leave no trace.
   if (!tab.draft.to && !$('#conversations').offsetParent) answer(`Sent privately to ${to.name}. The conversation is in the menu.`);

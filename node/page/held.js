@@ -61,7 +61,7 @@ const lookAlikes = ({ text, to, at }) => whispers()
   .map(({ message }) => message.id);
 
 /**
- * Notes how to recognise a private message, in case the member takes it and dies before it answers.
+ * Notes how to recognise a private message, in case the member takes it and dies. Returns the time of the first attempt.
  * @param {string} key
  * @param {string} text
  * @param {string} [to] the reader's id
@@ -69,6 +69,7 @@ const lookAlikes = ({ text, to, at }) => whispers()
 export function noteAttempt(key, text, to) {
   const attempt = { text, to, at: memberTime() };
   if (heldAs(key) && !heldAs(key)?.tried) hold(key, { tried: { ...attempt, twins: lookAlikes(attempt) } });
+  return (heldAs(key)?.tried ?? attempt).at;
 }
 
 /** Lets go of the private messages that have turned up in their conversations. */

@@ -4,7 +4,7 @@
 
 use mesh_tests::browser::Browser;
 use mesh_tests::places::eventually;
-use mesh_tests::{Cluster, Peer};
+use mesh_tests::{Cluster, Event, Peer};
 use serde_json::json;
 
 use crate::browsing::{DESK, PRIVATE_LINES, converse};
@@ -47,6 +47,29 @@ fn a_private_message_to_a_member_that_hangs_is_offered_again_after_the_move_and_
     browser.click("#unsent button");
     browser.until(&format!("{PRIVATE_LINES}.at(-1) === 'are you there?' && document.querySelector('#unsent').hidden"));
     bob.wait("the message", |event| event.is("private") && event["text"] == "are you there?");
+}
+
+#[test]
+fn a_private_message_that_is_sent_again_arrives_once_although_the_first_member_wakes_up() {
+    let Some((mesh, browser)) = conversation_with_bob(1) else { return };
+    let [alice, bob] = ["alice", "bob"].map(|name| mesh.peer(name));
+    alice.stop();
+    browser.types("#text", "only once\n");
+    until_at(&browser, bob);
+    browser.until(&format!("{OFFER}.includes('only once')"));
+    browser.click("#unsent button");
+    let is_it = |event: &Event| event.is("private") && event["text"] == "only once";
+    bob.wait("the message", is_it);
+
+    alice.resume();
+    // Her member has now read the request that waited for it, and has nothing left to send.
+    eventually("alice has written to bob again", || {
+        alice.ask(json!({"do": "msg", "to": "bob", "text": "I am back"}))["delivered"] == true
+    });
+    must(bob, json!({"do": "msg", "to": "ana", "text": "heard", "keep": true}));
+    browser.until(&format!("{PRIVATE_LINES}.at(-1) === 'heard'"));
+    assert_eq!(bob.count(is_it), 1);
+    assert_eq!(browser.run(&format!("return {PRIVATE_LINES}.join()")), "psst 0,only once,heard");
 }
 
 #[test]

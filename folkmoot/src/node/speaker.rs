@@ -40,6 +40,7 @@ pub struct Speaker<'a> {
     user: Option<&'a User>,
     reply_to: Option<MessageId>,
     key: Option<MessageKey>,
+    written_at: Option<Timestamp>,
     room: Option<&'a str>,
 }
 
@@ -89,7 +90,7 @@ pub enum PostError {
 
 impl<'a> Speaker<'a> {
     pub(super) fn new(node: &'a Node) -> Self {
-        Self { node, user: None, reply_to: None, key: None, room: None }
+        Self { node, user: None, reply_to: None, key: None, written_at: None, room: None }
     }
 
     /// Speaks for a user of this member instead.
@@ -116,6 +117,13 @@ impl<'a> Speaker<'a> {
     #[must_use]
     pub fn with_key(self, key: impl Into<Option<MessageKey>>) -> Self {
         Self { key: key.into(), ..self }
+    }
+
+    /// Dates a private message that has a key and may wait. Its recipient then recognises a repeat through any member.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn written_at(self, time: Option<Timestamp>) -> Self {
+        Self { written_at: time, ..self }
     }
 
     /// Returns the author's id.
@@ -248,9 +256,9 @@ impl<'a> Speaker<'a> {
         let to = to.to_owned();
         let text = text.to_owned();
         let (caller, mut attempt) = oneshot::channel();
-        let key = self.key;
+        let Self { key, written_at, .. } = self;
         let kept = self.node.call(move |cx| {
-            let kept = cx.member.keep_once(from, &to, text, key, cx.now)?;
+            let kept = cx.member.keep_once(from, &to, text, key, written_at, cx.now)?;
             let patience = match kept.state {
                 KeptState::Waiting if cx.member.chat().is_here(&to) => ATTEMPT_TIMEOUT,
                 KeptState::Waiting if cx.member.deliveries().is_depositing(&kept) => DEPOSIT_TIMEOUT,

@@ -1,6 +1,7 @@
 //! Private messages: how they are sent, and to which store each one that arrives is routed.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use chat::{Chat, FirstSending, KeepError, Kept, MessageKey, Person, Progress};
 use group::{Event, Group, MsgError, Now, Private, Timestamp};
@@ -11,6 +12,12 @@ use super::Member;
 use crate::own_mail::{self, OwnMail};
 use crate::people::{Owner, People};
 use crate::{identity, people};
+
+/// How long ago an author may say that a private message was written.
+const MAX_DELAY: Duration = Duration::from_secs(3600);
+
+/// How far that time may be ahead of this member's clock.
+const MAX_SKEW: Duration = Duration::from_secs(60);
 
 impl Member {
     /// Sends a private message, as [`group::Group::msg`] does. A reserved name means its account, whatever its nick.
@@ -69,12 +76,16 @@ impl Member {
     }
 
     /// Like [`keep`](Self::keep), but a repeat with the same key gets the state of the first message.
+    ///
+    /// Another member knows nothing of that key. But if the author gives both members the same `written_at`, the recipient
+    /// recognises the repeat, as it does after a sender's restart.
     pub fn keep_once(
         &mut self,
         author: PeerId,
         to: &str,
         text: String,
         key: Option<MessageKey>,
+        written_at: Option<Timestamp>,
         now: Now,
     ) -> Result<Kept, KeepError> {
         let Some(fingerprint) = key.and_then(|key| self.chat().outbox().fingerprint(author, to, key, &text)) else {
@@ -90,7 +101,7 @@ impl Member {
                 let id = self.id_of_repeat(first);
                 self.keep_as(id, author, to, text, Now { wall: first.sent_at, ..now })?
             }
-            None => self.keep(author, to, text, now)?,
+            None => self.keep(author, to, text, Now { wall: date(written_at, now.wall), ..now })?,
         };
         let sending = FirstSending { id: kept.id, sent_at: kept.sent_at, progress: Progress::Waiting };
         self.chat_mut().remember_sending(fingerprint, sending);
@@ -212,6 +223,14 @@ impl Member {
     }
 }
 
+/// Returns the time that a message is to bear. An author cannot date it far back, or ahead to make it last longer.
+fn date(written_at: Option<Timestamp>, now: Timestamp) -> Timestamp {
+    match written_at {
+        Some(time) if now.saturating_since(time) <= MAX_DELAY && time.saturating_since(now) <= MAX_SKEW => time,
+        _ => now,
+    }
+}
+
 /// What one member knows about the delivery of private messages.
 #[derive(Debug)]
 pub struct Deliveries<'a> {
@@ -243,5 +262,17 @@ impl Deliveries<'_> {
     /// Returns true if the latest attempt to deliver a message found no room in its recipient's record.
     pub fn has_met_full_record(&self, id: MessageId) -> bool {
         self.people.outgoing.was_refused(id)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_message_bears_its_authors_time_only_if_that_is_plausible() {
+        let at = |seconds: u64| Timestamp::from_millis(seconds * 1000);
+        let dates = [6399, 6400, 10_060, 10_061].map(|written| date(Some(at(written)), at(10_000)));
+        assert_eq!(dates, [10_000, 6400, 10_060, 10_000].map(at));
     }
 }

@@ -1,6 +1,6 @@
 //! What the member or one of its users writes, and how a person's way of naming a message becomes its id.
 
-use folkmoot::{Kept, KeptState, MessageId, MessageKey, Name, Node, Person, Post, Query, Speaker, User};
+use folkmoot::{Kept, KeptState, MessageId, MessageKey, Name, Node, Person, Post, Query, Speaker, Timestamp, User};
 
 use super::ack::Taker;
 use super::arguments::Target;
@@ -32,6 +32,10 @@ impl<'a> Author<'a> {
     pub(crate) fn new(node: &'a Node, user: Option<&'a User>, room: Option<&'a str>) -> Self {
         let speaker = node.speaker().in_room(room);
         Self { node, speaker: user.map_or(speaker, |user| speaker.for_user(user)), room }
+    }
+
+    pub(super) fn written_at(self, time: Option<Timestamp>) -> Self {
+        Self { speaker: self.speaker.written_at(time), ..self }
     }
 
     pub(super) async fn post(self, text: &str, reply_to: Option<Target>, key: Option<MessageKey>) -> Outcome {

@@ -92,6 +92,8 @@ pub(crate) enum Command {
         text: String,
         may_wait: bool,
         key: MessageKey,
+        /// With this time, a message that may wait is safe to repeat at any member.
+        written_at: Option<Timestamp>,
     },
     Waiting,
     Retract {
@@ -280,7 +282,9 @@ impl Command {
             Self::Post { text, reply_to, key } => author.post(&text, reply_to, key).await?,
             Self::Msg { to, text } => messages::msg(node, user, to, text, None).await?,
             Self::Keep { to, text } => author.keep(to, text, None).await?,
-            Self::KeyedMsg { to, text, may_wait: true, key } => author.keep(to, text, Some(key)).await?,
+            Self::KeyedMsg { to, text, may_wait: true, key, written_at } => {
+                author.written_at(written_at).keep(to, text, Some(key)).await?
+            }
             Self::KeyedMsg { to, text, key, .. } => messages::msg(node, user, to, text, Some(key)).await?,
             Self::Waiting => author.waiting().await?,
             Self::Retract { message } => author.retract(message).await?,

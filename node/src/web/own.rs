@@ -67,7 +67,9 @@ impl Draft {
     pub(super) fn complete(self, command: Command) -> Result<Command, BadCommand> {
         let key = self.key.as_ref().and_then(|key| key.parse().ok());
         let command = match (command, key) {
-            (Command::Msg { to, text }, Some(key)) => Command::KeyedMsg { to, text, may_wait: false, key },
+            (Command::Msg { to, text }, Some(key)) => {
+                Command::KeyedMsg { to, text, may_wait: false, key, written_at: None }
+            }
             (other, _) => other,
         };
         let command = match command {

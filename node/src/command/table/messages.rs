@@ -3,7 +3,7 @@
 //! Each definition names the front ends that offer a command, and gives their help. The functions below the table read
 //! the arguments, which are either JSON fields or typed words.
 
-use folkmoot::MessageKey;
+use folkmoot::{MessageKey, Timestamp};
 use serde_json::{Value, json};
 
 use super::parameters::{MESSAGE, NAME, ROOM_FILTER, room_option};
@@ -194,7 +194,10 @@ fn msg(given: &mut dyn Arguments) -> Result<Command, String> {
     let text = given.text("text")?;
     let may_wait = given.switch("keep")?;
     Ok(match key(given)? {
-        Some(key) => Command::KeyedMsg { to, text, may_wait, key },
+        Some(key) => {
+            let written_at = given.number("written_ms")?.map(Timestamp::from_millis);
+            Command::KeyedMsg { to, text, may_wait, key, written_at }
+        }
         None if may_wait => Command::Keep { to, text },
         None => Command::Msg { to, text },
     })
