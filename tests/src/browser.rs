@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
-use crate::desktop::Desktop;
+use crate::desktop::{Desktop, is_installed};
 use crate::http::{attempt, exchange};
 use crate::ports;
 use crate::process::Process;
@@ -271,15 +271,6 @@ impl Browser {
         let reply: Value = serde_json::from_str(&answer.body).unwrap_or_default();
         (answer.status, reply["value"].clone())
     }
-}
-
-/// Returns true if a program is installed. Otherwise it says that the test is skipped.
-pub(crate) fn is_installed(program: &str, packages: &str) -> bool {
-    let is_there = Command::new(program).arg("--help").output().is_ok();
-    if !is_there {
-        testkit::skip(format!("{program} is missing (apt-get install {packages})"));
-    }
-    is_there
 }
 
 impl Drop for Browser {

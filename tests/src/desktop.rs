@@ -7,7 +7,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::bell::Bell;
-use crate::browser::is_installed;
 use crate::launch::Outcome;
 use crate::process::Process;
 
@@ -65,4 +64,13 @@ impl Desktop {
         self.host(command.args(arguments));
         Outcome::of(KEYBOARD, &mut command).expect_success("the keyboard");
     }
+}
+
+/// Returns true if a program is installed. Otherwise it says that the test is skipped.
+pub(crate) fn is_installed(program: &str, packages: &str) -> bool {
+    let is_there = Command::new(program).arg("--help").output().is_ok();
+    if !is_there {
+        testkit::skip(format!("{program} is missing (apt-get install {packages})"));
+    }
+    is_there
 }

@@ -3,8 +3,9 @@
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::sync::LazyLock;
 
-use data_encoding::BASE64;
-use sha2::{Digest as _, Sha256};
+use history::sha256;
+
+use super::base64;
 
 /// A file of the page.
 #[derive(Clone, Copy, Debug)]
@@ -41,7 +42,7 @@ static INDEX: LazyLock<String> = LazyLock::new(|| {
 /// The content security policy. A browser takes code and styles from this member alone, and shows the page in no other.
 pub(super) static POLICY: LazyLock<String> = LazyLock::new(|| {
     let [styles, recovery, early_keys] =
-        [STYLES, RECOVERY, EARLY_KEYS].map(|text| BASE64.encode(&Sha256::digest(text)));
+        [STYLES, RECOVERY, EARLY_KEYS].map(|text| base64::encode(&sha256(&[text.as_bytes()])));
     format!(
         "default-src 'none'; script-src 'self'; connect-src 'self'; img-src blob: data:; frame-ancestors 'none'; \
          base-uri 'none'; form-action 'none'; style-src 'sha256-{styles}'; \

@@ -10,6 +10,7 @@
 
 mod address;
 mod answer;
+mod base64;
 mod callers;
 mod commands;
 mod connection;

@@ -288,7 +288,8 @@ impl Replica {
             return false;
         }
         let previous = self.standby;
-        self.standby = standby::choose(previous, owner, |peer| self.links.contains_key(peer), cx);
+        let keepers = owner.keepers(cx.chat, cx.group);
+        self.standby = standby::choose(previous, owner.home, keepers, |peer| self.links.contains_key(peer), cx);
 
         let link = self.standby.and_then(|peer| self.links.get(&peer));
         let has_stored_all = link.is_some_and(|link| link.has_all_of(&self.record) && !link.is_volatile());

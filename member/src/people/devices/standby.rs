@@ -12,7 +12,6 @@ use chat::Chat;
 use group::Group;
 use overlay::PeerId;
 
-use super::owner::Owner;
 use crate::fixed_voters::FixedVoters;
 use crate::people::context::Context;
 
@@ -27,17 +26,19 @@ struct Preference {
     has_copy: bool,
 }
 
-/// Keeps or replaces the `current` standby. Returns `None` if no reachable peer can be one.
+/// Keeps or replaces the `current` standby, from among the `keepers` that can hold the record. Returns `None` if none of
+/// them is a reachable peer.
 pub(super) fn choose(
     current: Option<PeerId>,
-    owner: &Owner,
+    home: PeerId,
+    keepers: Vec<PeerId>,
     has_copy: impl Fn(&PeerId) -> bool,
     cx: &Context<'_>,
 ) -> Option<PeerId> {
     let fixed_voters = FixedVoters::of(cx.group);
-    let reachable = owner.keepers(cx.chat, cx.group).into_iter().filter(|peer| cx.peers.contains(peer));
+    let reachable = keepers.into_iter().filter(|peer| cx.peers.contains(peer));
     reachable.max_by_key(|&peer| Preference {
-        is_home: peer == owner.home,
+        is_home: peer == home,
         adds_voter: !fixed_voters.include_me() && fixed_voters.include(peer),
         is_current: Some(peer) == current,
         has_copy: has_copy(&peer),

@@ -5,7 +5,6 @@ use std::iter::once;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use data_encoding::BASE64;
 use futures::StreamExt as _;
 use futures::stream::{self, LocalBoxStream};
 use http_body_util::{Either, Full, StreamBody};
@@ -17,6 +16,7 @@ use serde_json::{Value, json};
 
 use super::super::tally::Tally;
 use super::request::{Form, Refusal, location};
+use crate::web::base64;
 
 /// The size from which a list is encoded only as its client reads it.
 const STREAM_FROM: usize = 128 * 1024;
@@ -89,7 +89,7 @@ pub(super) fn session(session: &Session) -> Value {
 fn item(item: &Item) -> Value {
     let mut fields = json!({
         "Key": item.key,
-        "Value": (!item.value.is_empty()).then(|| BASE64.encode(&item.value)),
+        "Value": (!item.value.is_empty()).then(|| base64::encode(&item.value)),
         "Flags": item.flags,
         "CreateIndex": item.create_index,
         "ModifyIndex": item.modify_index(),
