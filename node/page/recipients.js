@@ -83,7 +83,7 @@ export async function confirmRecipient(to) {
   });
   const former = `Somebody else is called ${name} now, and this conversation is with the former ${name}.`;
   const agrees = successor && to.id
-    ? await ask(title, [make('p', {}, former), other], `Send to the former ${name}`)
+    ? await ask(title, [make('p', { tabIndex: -1, autofocus: true }, former), other], `Send to the former ${name}`)
     : await ask(title, [make('p', {}, 'This name has changed hands. Nothing has been sent, and your draft stays.')], 'Send anyway');
   if (agrees) accepted.add(warning);
   return instead ?? agrees;

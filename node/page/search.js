@@ -36,7 +36,7 @@ async function search(query, room, before) {
     const amount = `${count}${before ? ' older' : page.more || hasOlder ? ' or more' : ''} ${count === 1 ? 'message' : 'messages'}`;
     const summary = count ? `${amount} with “${query}”${where}` : `Nothing${where} has “${query}”`;
     const caveat = page.incomplete ? ' so far. This member was still catching up, so search again in a moment.' : '';
-    $('#found h2').textContent = outcome instanceof Error ? `Nothing was searched: ${outcome.message}` : summary + caveat;
+    $('#found h2').textContent = outcome instanceof Error ? `Nothing was searched: ${outcome.message.split(': this may')[0]}` : summary + caveat;
   };
   Object.assign($('#everywhere'), { hidden: !room || page !== outcome, onclick: () => search(query) });
   entries.sort((one, other) => rank(originOf(one)) - rank(originOf(other)));

@@ -2,6 +2,7 @@
 
 /** @import { Message } from './api.js' */
 import { make } from './dom.js';
+import { personOf } from './group.js';
 import { render, requote } from './message.js';
 import { rank } from './reactions.js';
 import { openRoom } from './rooms.js';
@@ -45,7 +46,8 @@ export function toLine(message, lineOf) {
   }
   requote(message);
   // Each message of a hook stands alone, with its badge.
-  return { message, at: Date.parse(originOf(message).sent_at), element: render(message), author: message.hook ? undefined : message.from };
+  const author = message.hook ? undefined : message.from + personOf(message.from_id);
+  return { message, at: Date.parse(originOf(message).sent_at), element: render(message), author };
 }
 
 /**

@@ -1,6 +1,7 @@
 //! The page gives away no location, keeps a private answer private, and acknowledges only what its owner could see.
 
 use mesh_tests::browser::Browser;
+use mesh_tests::places::place_of;
 use mesh_tests::{Peer, Seed};
 use serde_json::{Value, json};
 
@@ -277,7 +278,7 @@ fn a_private_draft_does_not_pass_to_the_next_holder_of_the_name() {
     bob.wait("the message", |event| event.is("private"));
     browser.shows("first");
     bob.kill();
-    browser.shows("Away: messages wait");
+    browser.until("document.querySelector('#private small').textContent === 'Away'");
     carol.wait("the departure", |event| event.is("left"));
     carol.ask(json!({"do": "nick", "name": "robert"}));
     browser.until("document.querySelector('#people').textContent.includes('robert')");
@@ -287,4 +288,19 @@ fn a_private_draft_does_not_pass_to_the_next_holder_of_the_name() {
     browser.shows("Nothing was sent");
     assert_eq!(draft(&browser), json!(["Only the former robert", "second"]));
     assert_eq!(carol.count(|event| event.is("private")), 0);
+}
+
+#[test]
+fn a_namesake_does_not_write_under_the_heading_of_their_predecessor() {
+    let mut mesh = mesh(&["alice", "bob"]);
+    for text in ["one", "two"] {
+        place_of(mesh.peer("alice"), &mesh.peer("bob").say(text));
+    }
+    mesh.leave("bob");
+    let third = mesh.join("bob").say("three");
+    place_of(mesh.peer("alice"), &third);
+    let Some(browser) = open(mesh.peer("alice"), DESK) else { return };
+    browser.shows("three");
+    let go_on = "return [...document.querySelectorAll('#log .line')].map(line => line.classList.contains('goes-on'))";
+    assert_eq!(browser.run(go_on), json!([false, true, false]));
 }

@@ -158,6 +158,8 @@ fn whoever_writes_to_an_account_that_was_added_again_is_warned_and_keeps_the_dra
     let mut second = Visitor::with_link(&format!("{}#{}", page_of(alice), add(alice, "ana"))).follow("");
     browser.shows("Only the former ana");
     browser.types("#text", "for the second\n");
+    // A key that is typed on must not hand the draft to the stranger.
+    browser.until("document.activeElement.matches('#ask p')");
     click(&browser, "#ask div button");
     browser.shows("Only ana");
     assert_eq!(draft(&browser), json!(["Only ana", "for the second"]));
