@@ -90,8 +90,10 @@ fn a_search_and_a_link_open_an_edited_message_in_the_place_of_its_original() {
     let alice = mesh.peer("alice");
     for number in 1..=1200 {
         alice.tell(json!({"do": "say", "text": format!("line {number}")}));
+        if number % 200 == 0 {
+            place_of(alice, &alice.hears(&format!("line {number}")).text("id"));
+        }
     }
-    place_of(alice, &alice.hears("line 1200").text("id"));
     let original = alice.hears("line 300").text("id");
     must(alice, json!({"do": "edit", "message": original, "text": "a needle"}));
     let another = alice.say("another needle");

@@ -120,7 +120,7 @@ fn a_guest_who_wrote_before_a_restore_gets_private_messages_only_once_renewed() 
     restore_alice(&mut mesh);
     output_at(&mesh, "alice", "person remove ben", 0);
 
-    for (name, reason) in [("ana", "person renew ana"), ("ben", "left for good"), ("cy", "no member `cy`")] {
+    for (name, reason) in [("ana", "person renew ana"), ("ben", "left for good"), ("cy", "from a namesake")] {
         assert!(output_at(&mesh, "alice", &format!("msg --keep {name} early"), 1).contains(reason), "{name}");
     }
     let ana = renew(mesh.peer("alice"), "ana");

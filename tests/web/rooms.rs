@@ -7,7 +7,7 @@ use mesh_tests::browser::Browser;
 use mesh_tests::places::{place_of, until_voters};
 use serde_json::{Value, json};
 
-use crate::browsing::{DESK, PHONE, holds, join, open};
+use crate::browsing::{DESK, PHONE, SENDS_HELD_LINE, holds, join, open};
 use crate::mesh;
 use crate::privacy::draft;
 use crate::signing_in::{IS_CONNECTED, add, page_of, sign_in};
@@ -170,6 +170,7 @@ fn a_waiting_message_keeps_its_room_through_a_move_and_at_a_member_that_ignores_
          JSON.stringify = value => stringify(value?.do === 'type' ? { ...value, room: undefined } : value)",
     );
     browser.types("#text", "\n");
+    browser.until(SENDS_HELD_LINE);
     bob.hears("[#web] @bob look");
 }
 

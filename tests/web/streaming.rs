@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use mesh_tests::Heartbeats;
 use mesh_tests::http::Visitor;
-use mesh_tests::places::eventually;
+use mesh_tests::places::{eventually, place_of};
 
 use crate::mesh;
 
@@ -54,7 +54,7 @@ fn streams_that_nobody_reads_have_a_bound_and_the_owner_stays_in() {
     let eve = owner.user("eve");
     // JSON needs two bytes for each of these.
     let text = "\"".repeat(60_000);
-    (0..16).for_each(|_| _ = mesh.peer("bob").say(&text));
+    (0..16).for_each(|_| _ = place_of(mesh.peer("alice"), &mesh.peer("bob").say(&text)));
     let mut unread = Vec::new();
     let refusal = loop {
         match eve.try_follow("") {

@@ -6,6 +6,7 @@
 
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 use std::{env, thread};
 
@@ -74,6 +75,9 @@ impl Page {
 }
 
 fn type_through_faults(is_slow: bool, open: impl Fn(&str, &Path, &Desktop) -> Option<Page>) {
+    // The typist keeps a fixed pace, which three browsers on a small machine could not follow.
+    static KEYBOARD: Mutex<()> = Mutex::new(());
+    let _turn = KEYBOARD.lock().unwrap_or_else(PoisonError::into_inner);
     let Some(desktop) = Desktop::start() else { return };
     // A slow document keeps the former page alive for longer. A slow script leaves the next one without its code.
     let links = if is_slow {
@@ -125,7 +129,7 @@ fn start_host(mesh: &mut Cluster, name: &str, link: SlowLink) {
 fn type_until(is_over: &AtomicBool, desktop: &Desktop) -> Vec<String> {
     let mut typed = Vec::new();
     while !is_over.load(Ordering::Relaxed) {
-        let words = word_of(typed.len()).repeat(6);
+        let words = word_of(typed.len()).repeat(10);
         let line = if typed.len() % 2 == 0 { format!("all {words}") } else { format!("/msg ben {words}") };
         desktop.types(&format!("{line}\n"), KEY_PAUSE);
         typed.push(line);

@@ -8,6 +8,7 @@ use mesh_tests::{Cluster, program};
 use serde_json::json;
 
 use crate::browsing::{DESK, PHONE, converse, join, lines, open};
+use crate::crew::durable_mesh;
 use crate::mesh;
 
 /// A picture of one pixel.
@@ -117,9 +118,9 @@ fn only_pictures_are_rendered_and_no_file_goes_out_from_a_private_draft() {
 
 #[test]
 fn a_private_message_shows_that_it_waits_and_that_it_is_delivered() {
-    let mut mesh = mesh(&["alice", "bob"]);
+    let mut mesh = durable_mesh(&["alice", "bob"]);
     let Some(browser) = open(mesh.peer("alice"), DESK) else { return };
-    mesh.peer("bob").tell(json!({"do": "leave"}));
+    mesh.leave("bob");
     browser.shows("is leaving");
     browser.types("#text", "@msg bob psst\n");
     converse(&browser, "bob");

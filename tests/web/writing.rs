@@ -20,7 +20,7 @@ fn a_private_draft_follows_a_rename_and_stays_when_its_reader_leaves() {
     carol.wait("the message", |event| event.is("private"));
     browser.shows("first");
     carol.kill();
-    browser.shows("Away: messages wait");
+    browser.until("document.querySelector('#private small').textContent === 'Away'");
     browser.types("#text", "second\n");
     browser.shows("nothing was sent");
     browser.until("document.querySelector('#text').value === 'second'");
