@@ -56,11 +56,12 @@ fn messages_for_an_absent_member_outlive_a_sender_without_a_disk_and_a_server() 
         assert!(mesh.output("ana", &["msg", "--keep", "bob", text]).contains("even if you leave"));
     }
     mesh.peer("ana").kill();
-    eventually("two servers have them", || texts.iter().all(|text| holders(&mesh, text).len() == 2));
+    // If both deposits have gone to spares, the voter gets a third copy.
+    eventually("two servers have them", || texts.iter().all(|text| holders(&mesh, text).len() >= 2));
     // The voter must stay, so that Bob can return.
     let spare = holders(&mesh, texts[1]).pop().unwrap();
     lose(&mesh, spare);
-    eventually("two servers have them again", || holders(&mesh, texts[1]).len() == 2);
+    eventually("two servers have them again", || holders(&mesh, texts[1]).len() >= 2);
     assert!(!is_on_disk(&mesh, "cy", texts[0]));
 
     mesh.start(laptop(&mesh, "bob")).wait("the last", |event| event["text"] == texts[1]);

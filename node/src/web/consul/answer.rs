@@ -14,9 +14,9 @@ use hyper::{Response, StatusCode, Uri};
 use keyspace::{Found, Item, Session};
 use serde_json::{Value, json};
 
+use super::super::base64;
 use super::super::tally::Tally;
 use super::request::{Form, Refusal, location};
-use crate::web::base64;
 
 /// The size from which a list is encoded only as its client reads it.
 const STREAM_FROM: usize = 128 * 1024;
