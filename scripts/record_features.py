@@ -142,8 +142,7 @@ def record_chat(site: Site, programs: Path, level: int | None) -> Json:
             keyspace.fill(alice, "continued" if "keys" in expected else "logged")
             expected |= keyspace.describe(alice)
         if "waiting" not in expected:
-            for name in ["bob", "carol"]:
-                alice.ask("msg", to=name, text=f"welcome back, {name}", keep=True)
+            alice.ask("msg", to="bob", text="welcome back, bob", keep=True)
         expected |= people.fill(alice)
         expected["hooks"] = alice.ask("hook")["hooks"]
         expected["waiting"] = alice.ask("waiting")["messages"]
@@ -157,7 +156,7 @@ def found_chat(group: Group) -> Json:
     with group.alice() as alice:
         expected = {"id": alice.ask("status")["id"], **write_history(alice), **admit_guests(alice), **add_hooks(alice)}
         seed = f"--leader=127.0.0.1:{PORTS['alice']}"
-        # Bob is known by his identity, and carol only by her name.
+        # Bob is known by his identity. Carol has none that lasts, so no message can wait for her.
         for name, *options in [("bob", seed, "--data-dir=bob", "--file-quota=0"), ("carol", seed)]:
             with group.member(name, *options) as member:
                 member.ask("propose", text=f"proposal of {name}")

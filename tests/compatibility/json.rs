@@ -90,9 +90,16 @@ fn replies_files_and_waiting_messages_keep_their_fields_and_codes() {
         let (home, mut mesh) = (tempfile::tempdir().unwrap(), Cluster::empty());
         let (file, copy) = (home.path().join("notes.txt"), home.path().join("copy"));
         fs::write(&file, "notes").unwrap();
-        for name in ["alice", "bob", "carol"] {
+        for name in ["alice", "bob"] {
             mesh.start(mesh.through_first(name).using(version).with("--web", 0)).ready();
         }
+        // A message waits only for a member that has a data directory.
+        let carols_disk = home.path().join("carol");
+        let start_carol = |mesh: &mut Cluster| {
+            let launch = mesh.through_first("carol").using(version).with("--data-dir", carols_disk.display());
+            mesh.start(launch.with("--web", 0)).ready();
+        };
+        start_carol(&mut mesh);
         until_voters(&mesh, 3);
         mesh.all_linked();
         let [alice, bob, carol] = ["alice", "bob", "carol"].map(|name| mesh.peer(name));
@@ -121,12 +128,13 @@ fn replies_files_and_waiting_messages_keep_their_fields_and_codes() {
 
         carol.tell(json!({"do": "leave"}));
         alice.wait("carol leaves", |event| event.is("left"));
+        carol.process().exit_code();
         recording.ask(alice, "keep", json!({"do": "msg", "to": "carol", "text": "psst", "keep": true}));
         for command in serde_json::Deserializer::from_str(LATER_COMMANDS).into_iter::<Value>().map(Result::unwrap) {
             recording.ask(alice, &command.to_string(), command);
         }
         recording.note(format!("findings: {}", alice.ask(json!({"do": "doctor"}))["findings"].is_array()));
-        mesh.start(mesh.through_first("carol").using(version)).ready();
+        start_carol(&mut mesh);
         let alice = mesh.peer("alice");
         recording.shape("kept", alice.wait("the delivery", |event| event["state"] == "delivered").fields());
         // A handover may be declined while the group is still taking carol back.

@@ -247,8 +247,12 @@ fn check_guests(recorded: &Recorded) {
 fn check_waiting_messages(recorded: &mut Recorded) {
     let waiting = &recorded.expected["waiting"];
     assert_has(&recorded.alice().ask(json!({"do": "waiting"}))["messages"], waiting);
-    // Bob is known by the identity in his data directory, and carol by her name.
-    for launch in [recorded.launch("bob"), Launch::new("carol", "default")] {
+    // Bob is known by the identity in his data directory. Up to 0.1.6, a message also waited for the name of carol.
+    let mut launches = vec![recorded.launch("bob")];
+    if waiting.as_array().unwrap().iter().any(|message| message["to"] == "carol") {
+        launches.push(Launch::new("carol", "default"));
+    }
+    for launch in launches {
         let recipient = recorded.mesh.start(launch.leader(recorded.alice().address()));
         let private = recipient.wait("the message", |event| event.is("private"));
         assert_eq!(private["text"], format!("welcome back, {}", recipient.name()));
