@@ -113,6 +113,15 @@ impl Deposits {
         self.pause = SHORT_ROUND;
     }
 
+    /// Takes a possible change of the keepers. A member at which nothing waits sets no timer for that.
+    pub(super) fn handle_keepers(&mut self, devices: &Devices, cx: &Context<'_>) {
+        let is_any_waiting = cx.chat.outbox().all_waiting().next().is_some() || devices.undelivered().next().is_some();
+        // A guest's record may be about to arrive with messages that wait.
+        if is_any_waiting || devices.serves_guests {
+            self.hurry(cx.now.instant);
+        }
+    }
+
     /// Takes a message from another member, as a keeper or as a sender. Returns true if it was about deposits.
     pub(super) fn handle_envelope(
         &mut self,

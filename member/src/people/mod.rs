@@ -69,7 +69,7 @@ impl People {
                 cx.peers.insert(peer);
                 self.devices.handle_contact(peer);
                 // The peer may be a keeper.
-                self.deposits.hurry(cx.now.instant);
+                self.deposits.handle_keepers(&self.devices, cx);
                 self.paging.handle_contact(peer, cx);
             }
             Extension::Lost(peer) => {
@@ -103,7 +103,7 @@ impl People {
             // The guests have changed, or the members that serve a web page and so can hold their records.
             Output::Guests(_) | Output::Notice(Notice::Pages) => {
                 self.devices.review_all();
-                self.deposits.hurry(cx.now.instant);
+                self.deposits.handle_keepers(&self.devices, cx);
             }
             Output::Annotated(message, annotation) => self.paging.handle_message(message, annotation, cx),
             // Messages were left out, and any calls in them too.

@@ -59,7 +59,7 @@ const EXPIRY_INTERVAL: Duration = Duration::from_secs(60);
 pub(crate) struct Devices {
     has_disk: bool,
     /// True if guests' private messages go to their records. Otherwise they go to the driver, like any user's.
-    serves_guests: bool,
+    pub(super) serves_guests: bool,
     table: ReplicaTable,
     /// The voters for which the standbys were chosen.
     fixed_voters: FixedVoters,
