@@ -90,7 +90,7 @@ fn office(seed: u64) -> (World, Vec<HostId>, [HostId; 3]) {
 }
 
 fn id_of(world: &World, host: HostId) -> PeerId {
-    world.group(host).unwrap().me().id
+    world.group(host).expect("the member runs").me().id
 }
 
 fn holders_among(world: &World, hosts: &[HostId], text: &str) -> Vec<HostId> {
