@@ -1,5 +1,7 @@
 //! The application's guards of the lease: when they begin, how long they last, and when the last one is gone.
 
+use std::collections::BTreeMap;
+
 use group::{Group, Lease, Now};
 use history::Ballot;
 use overlay::PeerId;
@@ -13,8 +15,8 @@ pub(crate) struct Guards {
     lease: Option<Lease>,
     /// The ballot of the lease as events report it. Unlike a guard, an event always waits out the margin of a release.
     reported: Option<Ballot<PeerId>>,
-    /// The ballot of the latest guards, and how many the application still has. They may outlive their lease.
-    issued: Option<(Ballot<PeerId>, usize)>,
+    /// How many guards of each ballot the application still has. They may outlive their lease, and even the next one.
+    issued: BTreeMap<Ballot<PeerId>, usize>,
     is_requested: bool,
 }
 
@@ -31,15 +33,17 @@ impl Guards {
     }
 
     pub(crate) fn handle_dropped(&mut self, ballot: Ballot<PeerId>, group: &mut Group, outbox: &mut Outbox, now: Now) {
-        match self.count(ballot) {
-            0 => {}
-            1 => {
-                self.issued = None;
-                outbox.push_back(Output::ExtendGuards(None));
-                group.handle_guards(ballot, false, now);
-            }
-            count => self.issued = Some((ballot, count - 1)),
+        let Some(count) = self.issued.get_mut(&ballot) else { return };
+        *count -= 1;
+        if *count > 0 {
+            return;
         }
+        self.issued.remove(&ballot);
+        // A guard of an earlier lease must not end those of the present one.
+        if !self.is_held() {
+            outbox.push_back(Output::ExtendGuards(None));
+        }
+        group.handle_guards(ballot, false, now);
     }
 
     /// Follows the group's lease, or else issues a guard that was requested. Returns true if there was work.
@@ -53,7 +57,7 @@ impl Guards {
         if before != lease {
             let old = before.map(|lease| lease.ballot);
             let new = lease.map(|lease| lease.ballot);
-            if old.is_some_and(|ballot| self.count(ballot) > 0) {
+            if old.is_some_and(|ballot| self.issued.contains_key(&ballot)) {
                 let until = if old == new { lease.map(|lease| lease.until) } else { None };
                 outbox.push_back(Output::ExtendGuards(until));
             }
@@ -72,7 +76,7 @@ impl Guards {
             return false;
         }
         let Some(lease) = lease else { return false };
-        self.issued = Some((lease.ballot, self.count(lease.ballot) + 1));
+        *self.issued.entry(lease.ballot).or_default() += 1;
         self.is_requested = false;
         group.handle_guards(lease.ballot, true, now);
         outbox.push_back(Output::Guard(lease));
@@ -90,16 +94,12 @@ impl Guards {
 
     /// Returns true if the application has a guard of that lease.
     pub(crate) fn is_held(&self) -> bool {
-        self.lease().is_some_and(|ballot| self.count(ballot) > 0)
+        self.lease().is_some_and(|ballot| self.issued.contains_key(&ballot))
     }
 
     /// Returns true if it has any guard, even of a lease that has ended.
     pub(crate) fn are_out(&self) -> bool {
-        self.issued.is_some()
-    }
-
-    fn count(&self, ballot: Ballot<PeerId>) -> usize {
-        self.issued.filter(|(of, _)| *of == ballot).map_or(0, |(_, count)| count)
+        !self.issued.is_empty()
     }
 }
 
@@ -124,5 +124,47 @@ fn log_change(old: Option<Ballot<PeerId>>, new: Option<Ballot<PeerId>>, group: &
     }
     if let Some(ballot) = new {
         info!(holder, fence = fence_text(ballot), "the lease is granted");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::{Alone, SECOND};
+
+    #[test]
+    fn a_guard_that_has_outlived_its_lease_counts_until_it_is_dropped() {
+        let (mut guards, mut alone, [old, new]) = guards_of_two_leases();
+        guards.handle_dropped(new, &mut alone.group, &mut Outbox::new(), alone.now);
+        assert!(guards.are_out());
+        guards.handle_dropped(old, &mut alone.group, &mut Outbox::new(), alone.now);
+        assert!(!guards.are_out());
+    }
+
+    #[test]
+    fn dropping_a_guard_of_an_earlier_lease_ends_none_of_the_present_one() {
+        let (mut guards, mut alone, [old, _]) = guards_of_two_leases();
+        let mut outbox = Outbox::new();
+        guards.handle_dropped(old, &mut alone.group, &mut outbox, alone.now);
+        assert!(guards.is_held() && outbox.is_empty(), "{outbox:?}");
+    }
+
+    /// Returns the state of a program that has kept its guard beyond the end of a lease, and has taken another.
+    fn guards_of_two_leases() -> (Guards, Alone, [Ballot<PeerId>; 2]) {
+        let mut alone = Alone::new();
+        let mut guards = Guards::default();
+        let old = take_guard(&mut guards, &mut alone);
+        alone.group.forfeit_lease(alone.now);
+        alone.run_for(5 * SECOND);
+        let new = take_guard(&mut guards, &mut alone);
+        assert!(old < new);
+        (guards, alone, [old, new])
+    }
+
+    fn take_guard(guards: &mut Guards, alone: &mut Alone) -> Ballot<PeerId> {
+        guards.set_requested(true);
+        while guards.poll(&mut alone.group, &mut Outbox::new(), alone.now) {}
+        assert!(guards.is_held());
+        guards.lease().unwrap()
     }
 }

@@ -75,6 +75,8 @@ mod setup;
 pub mod state;
 pub mod takeovers;
 mod task;
+#[cfg(test)]
+mod testing;
 mod verdict;
 mod whereabouts;
 pub mod work;

@@ -184,15 +184,13 @@ fn numbered(to: PeerId, tag: u16, number: u64, message: &impl Serialize) -> Outp
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
     use chat::{TAG_ALERT, TAG_FILE_REQUEST};
     use uuid::Uuid;
 
     use super::*;
+    use crate::testing::{SECOND, start};
 
     const PEER: PeerId = PeerId::new(Uuid::from_u128(1));
-    const SECOND: Duration = Duration::from_secs(1);
 
     #[test]
     fn only_the_peer_that_was_asked_can_answer_and_only_once() {
@@ -224,11 +222,6 @@ mod tests {
         }
         assert!(rpc.poll(now).is_none());
         assert_eq!(rpc.poll(now + SECOND).unwrap().answer::<bool>(), None);
-    }
-
-    #[expect(clippy::disallowed_methods, reason = "an `Instant` has no other constructor")]
-    fn start() -> Instant {
-        Instant::now()
     }
 
     /// Returns a protocol with one open request, and the bytes with which a released member says `true` to it.

@@ -40,6 +40,7 @@
 //!
 //! `model.rs` puts this code under a model checker. `docs/decisions/019-the-leaders-answer.md` has the alternatives.
 
+use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use history::{Ballot, Earliest as _, Regime};
@@ -81,8 +82,8 @@ pub(crate) struct Leasing {
     heard: Option<HeardNote>,
     /// The application's guards, until they are dropped or expire. They may belong to an earlier term.
     guards: Option<Guards>,
-    /// The ballot of the first guards that have expired and are still not dropped.
-    overdue: Option<Ballot<PeerId>>,
+    /// The ballots of the guards that have expired and are still not dropped.
+    overdue: BTreeSet<Ballot<PeerId>>,
     /// True while work runs that the application cannot kill, so that the expiry of its guards proves nothing.
     has_unkillable_work: bool,
     /// The next time at which the lease begins or ends, or the guards expire.
@@ -191,7 +192,7 @@ impl Leasing {
             term: None,
             heard: None,
             guards: None,
-            overdue: None,
+            overdue: BTreeSet::new(),
             has_unkillable_work: false,
             changes_at: None,
         }
@@ -252,7 +253,7 @@ impl Leasing {
     /// Records that the application has dropped its last guard of the lease with this ballot.
     pub(crate) fn handle_guards_dropped(&mut self, ballot: Ballot<PeerId>) {
         self.guards.take_if(|guards| guards.ballot == ballot);
-        self.overdue.take_if(|overdue| *overdue == ballot);
+        self.overdue.remove(&ballot);
     }
 
     /// Records that the application has guards of the lease with this ballot.
@@ -448,7 +449,7 @@ impl Leasing {
         let expired = self.guards.take_if(|guards| guards.expire_at <= now);
         if let Some(guards) = expired {
             info!(stopping = ?self.stopping, "the work has outlasted its lease and its stopping time");
-            self.overdue.get_or_insert(guards.ballot);
+            self.overdue.insert(guards.ballot);
         }
         self.changes_at = self.guards.map(|guards| guards.expire_at);
     }
@@ -542,7 +543,7 @@ impl Leasing {
             return Outstanding::PLAIN_RELEASE;
         }
         // Guards that have merely expired prove nothing: their job may be in the middle of being killed.
-        let has_own_work_stopped = self.overdue.is_none();
+        let has_own_work_stopped = self.overdue.is_empty();
         // This leader cannot spare its successor a margin that it still owes its own predecessor.
         let has_earlier_work_stopped = inherited.lets_work_begin(now);
         // Without fixed voters, a member that has restarted does not wait for its earlier process, whose guards it does
