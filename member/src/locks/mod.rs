@@ -39,6 +39,8 @@ mod options;
 mod reads;
 mod renewals;
 mod revocations;
+#[cfg(test)]
+mod tests;
 mod ticket;
 mod timers;
 mod transition;
@@ -290,6 +292,7 @@ impl Locks {
     fn apply(&mut self, excerpt: &Excerpt, group: &Group, outbox: &mut Outbox, now: Instant) {
         let Self { image: Image { progress, keyspace }, writes, reads, holds, timers, is_replaying, .. } = self;
         let origin = group.keyspace_origin().unwrap_or(u64::MAX);
+        let own_session = group.history().pool().session();
         progress.advance_keyspace(excerpt, |index, id, bytes| {
             // A *takeover*, a person's decision to go on without lost voters, may have lost the entry that began the
             // keyspace, and kept a command that followed it. A member that skips ahead as in `handle_outcome` may never
@@ -305,7 +308,7 @@ impl Locks {
             }
             // An entry that this run of the member has written cannot be old. The `session` of an entry's id names the
             // run that wrote it, and has nothing to do with the sessions of locks.
-            *is_replaying = *is_replaying && id.session != group.history().pool().session();
+            *is_replaying = *is_replaying && id.session != own_session;
             let transition = if *is_replaying { None } else { Transition::of(&command, keyspace) };
             let outcome = if group.level_4_origin().is_some_and(|raised| raised < index) {
                 keyspace.apply_at_level_4(index, id.session, &command)
@@ -318,7 +321,9 @@ impl Locks {
             }
             reads.handle_applied(&command);
             match command {
-                Command::Write { waited_ms, .. } => writes.handle_applied(id, waited_ms, outcome, outbox, now),
+                Command::Write { waited_ms, .. } => {
+                    writes.handle_applied(id, waited_ms, outcome, own_session, outbox, now)
+                }
                 Command::Lock { id: session, .. } => holds.handle_queued(session, outcome, outbox),
                 Command::Unlock(session) => holds.handle_unlocked(session, outbox),
                 _ => timers.handle_applied(id, outcome, now),

@@ -70,12 +70,15 @@ impl Writes {
         id: MessageId,
         waited_ms: u16,
         outcome: Outcome,
+        own_session: history::Session,
         outbox: &mut Outbox,
         now: Instant,
     ) {
-        let Some(at) = self.open.iter().position(|write| write.sent == Some(id)) else {
+        if id.session != own_session {
             return self.track_starvation(id.session, Duration::from_millis(waited_ms.into()), &outcome, now);
-        };
+        }
+        // A write whose caller has timed out is never submitted again, so there is nothing to make way for.
+        let Some(at) = self.open.iter().position(|write| write.sent == Some(id)) else { return };
         let answer = match outcome {
             Outcome::Done(has_changed) => Ok(Response::Written(has_changed)),
             Outcome::Refused(refusal) => Err(refusal.into()),
@@ -123,7 +126,7 @@ impl Writes {
         self.open.len()
     }
 
-    /// Notes whether an author is starved, given the outcome of a write for which no caller waits here.
+    /// Notes whether another member is starved, given the outcome of one of its writes.
     fn track_starvation(&mut self, author: history::Session, waited: Duration, outcome: &Outcome, now: Instant) {
         // A younger write of the same author says nothing about the one that is starved. One that is at least as old
         // renews the record if it is stale, and ends it otherwise.
