@@ -107,6 +107,22 @@ impl Tier {
 }
 
 impl Candidacy {
+    /// Returns why this member, which has no work, comes after some of the others.
+    pub(super) fn why_behind<'a>(&self, others: impl Iterator<Item = &'a Self>) -> Option<&'static str> {
+        let mut reason = None;
+        for other in others {
+            match other.tier {
+                Tier::Checked if self.tier == Tier::Idle => reason = Some("it has no host check, and others do"),
+                // A job that has finished is no work, although its member still says that it expects some.
+                Tier::Idle | Tier::Checked => {}
+                _ if other.expects_work => return Some("it has no work, and others do"),
+                // The tier alone proves nothing: a member without a job is barred too if its host check fails.
+                _ => {}
+            }
+        }
+        reason
+    }
+
     pub(super) fn is_running(&self) -> bool {
         matches!(self.activity, Activity::Running(_))
     }
@@ -182,6 +198,31 @@ mod tests {
     use super::super::record::Failure;
     use super::*;
 
+    fn member(tier: Tier, expects_work: bool) -> Candidacy {
+        Candidacy {
+            name: "a".parse().unwrap(),
+            run: 1,
+            tier,
+            reason: None,
+            activity: Activity::None,
+            expects_work,
+            program: None,
+            record: Record::default(),
+            machine: None,
+            is_releasing: false,
+        }
+    }
+
+    #[test]
+    fn a_member_without_work_says_that_others_have_some_only_if_they_do() {
+        let why = |own, others: &[Candidacy]| member(own, false).why_behind(others.iter());
+        assert_eq!(why(Tier::Idle, &[member(Tier::Barred, false), member(Tier::Idle, true)]), None);
+        assert_eq!(why(Tier::Checked, &[member(Tier::Checked, false)]), None);
+        assert_eq!(why(Tier::Idle, &[member(Tier::Checked, false)]), Some("it has no host check, and others do"));
+        let others = [member(Tier::Checked, false), member(Tier::Ready, true)];
+        assert_eq!(why(Tier::Idle, &others), Some("it has no work, and others do"));
+    }
+
     #[test]
     fn only_a_handover_that_nobody_has_planned_is_explained() {
         let trouble = |tier, reason: &str, has_failed| {
@@ -189,18 +230,7 @@ mod tests {
             if has_failed {
                 record.fail(Failure::Fatal("its job ended with 3".into()));
             }
-            let candidacy = Candidacy {
-                name: "a".parse().unwrap(),
-                run: 1,
-                tier,
-                reason: Some(reason.into()),
-                activity: Activity::None,
-                expects_work: true,
-                program: None,
-                record,
-                machine: None,
-                is_releasing: true,
-            };
+            let candidacy = Candidacy { reason: Some(reason.into()), record, is_releasing: true, ..member(tier, true) };
             candidacy.trouble().map(str::to_owned)
         };
         assert_eq!(trouble(Tier::Barred, "its host check fails", false).unwrap(), "its host check fails");

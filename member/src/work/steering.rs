@@ -192,8 +192,9 @@ impl Work {
             }
             Tier::Idle if own.has_finished() => Delay::as_long_as(true, reason),
             Tier::Idle | Tier::Checked => {
-                let has_work = |other: &Candidate| other.tier != Tier::Idle && other.tier != own.tier;
-                Delay::as_long_as(self.others(group, now).iter().any(has_work), "it has no work, and others do")
+                let others = self.others(group, now);
+                let heard = others.iter().filter_map(|other| self.peers.get(other.rank.peer));
+                Delay::as_long_as(true, own.why_behind(heard.map(|heard| &heard.candidacy))?)
             }
             Tier::Ready => Delay::as_long_as(self.leaves_work_to_leader(group, now), LEADER_WORKS),
         }
