@@ -61,8 +61,7 @@ impl Gate {
         if error != DialError::Refused(Refusal::NotAllowed) {
             return error;
         }
-        // This member is refusing some peer, so the refusal is probably mutual.
-        if !self.refused_until.is_empty() {
+        if self.may_be_mutual(address) {
             return other_history();
         }
         // A host of the old group may refuse a restored member without ever showing its charter: it may have met an
@@ -98,6 +97,18 @@ impl Gate {
         Some(Diagnosis::hopeless(restored.map_or(Obstacle::Foreign(addresses), Obstacle::Restored)))
     }
 
+    /// Returns true if the peer that refuses this member at an address may be one that this member refuses too.
+    fn may_be_mutual(&self, address: &Address) -> bool {
+        let is_refused = |peer| self.refused_until.contains_key(&peer);
+        let is_advertised = self.foreigners.addresses().any(|(peer, its)| is_refused(peer) && its == address);
+        let is_seed =
+            self.refused_until.keys().any(|peer| self.bootstrap.addresses_of(*peer).any(|its| its == address));
+        // A refusal does not say who sent it, and a foreigner may listen at addresses that it does not advertise. But
+        // a foreigner elsewhere is no excuse for a refusal by this member's own group.
+        let may_be_unadvertised = !self.refused_until.is_empty() && !self.member_addresses.contains(address);
+        is_advertised || is_seed || may_be_unadvertised
+    }
+
     /// Returns true if this member should give up when all its seeds lead to peers like this one.
     fn shuts_out(&self, peer: PeerId) -> bool {
         if !self.refused_until.contains_key(&peer) {
@@ -121,4 +132,52 @@ impl Gate {
 /// Returns the error for a seed at which a foreigner answers. Unlike a refusal, it does not end the attempt to join.
 fn other_history() -> DialError {
     DialError::Connect("it has another history".into())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use overlay::{Incarnation, PeerInfo};
+    use uuid::Uuid;
+
+    use super::*;
+    use crate::service::Service;
+    use crate::{Memory, Settings};
+
+    const NOT_ALLOWED: DialError = DialError::Refused(Refusal::NotAllowed);
+
+    #[test]
+    fn a_foreigner_excuses_a_refusal_at_its_own_address_but_none_by_the_members_own_group() {
+        let [own_group, replaced, unknown] = ["b:1", "c:1", "d:1"].map(|text| text.parse::<Address>().unwrap());
+        let service = Service { member_addresses: vec![own_group.clone(), replaced.clone()], ..Service::default() };
+        let now = crate::clock::start();
+        let mut gate = Gate::new(&settings(), Some(&service), now);
+        assert_eq!(gate.handle_seed_failed(&unknown, NOT_ALLOWED), NOT_ALLOWED);
+
+        let foreigner = PeerId::new(Uuid::from_u128(9));
+        gate.bootstrap.handle_listed(vec![(replaced.clone(), Some(foreigner))]);
+        gate.refuse(foreigner, Duration::from_secs(30), now);
+
+        assert_eq!(gate.handle_seed_failed(&own_group, NOT_ALLOWED), NOT_ALLOWED);
+        assert_eq!(gate.handle_seed_failed(&replaced, NOT_ALLOWED), other_history());
+        assert_eq!(gate.handle_seed_failed(&unknown, NOT_ALLOWED), other_history());
+    }
+
+    fn settings() -> Settings {
+        let id = PeerId::new(Uuid::from_u128(1));
+        let address = "a:1".parse().unwrap();
+        Settings {
+            me: PeerInfo { id, incarnation: Incarnation(1), name: "a".into(), address, priority: 0 },
+            name: "a".parse().unwrap(),
+            seeds: Vec::new(),
+            fallbacks: Vec::new(),
+            join_timeout: Duration::from_secs(10),
+            heartbeat: Duration::from_millis(250),
+            timeout: Duration::from_secs(1),
+            seed: 1,
+            memory: Memory::default(),
+            disk: None,
+        }
+    }
 }
