@@ -8,7 +8,8 @@
 //!    are handled.
 //! 2. If c is unreachable, or *barred* because the group has removed it, the frame is dropped.
 //! 3. If c is not in the *roster*, the leader's list of members, it may ask to join and compare rosters. It may not
-//!    chat, take part in the log or send requests.
+//!    chat, take part in the log or send requests. Its extensions do get through, so each layer above the group checks
+//!    the sender itself.
 //!
 //! A frame holds a [`Message`] of the group, an *extension* for a layer above the group, or a *cast*, which is a
 //! program's broadcast that bypasses the history. Messages that have a tag of their own travel in an

@@ -139,8 +139,8 @@ impl<P: Peer> Preparing<P> {
     /// Asks the peers that have not answered for their promises, and the others for the pieces that are missing.
     pub(crate) fn ask(&mut self, replica: &Replica<P>, peers: &Peers<P>, clock: Clock, effects: &mut Effects<P>) {
         self.next_beat = clock.now + clock.heartbeat;
-        // Invariant 5: nobody may hear of the ballot before it is on disk. After a crash this peer could otherwise take
-        // it again with another log, and count a promise that left out the entries of the first.
+        // Invariant 5: nobody is asked to promise the ballot before it is on disk. After a crash this peer could
+        // otherwise take it again with another log, and count a promise that left out the entries of the first.
         if !self.has_promise_of(peers.me()) {
             return;
         }
