@@ -190,7 +190,7 @@ pub use chat::{
     Reaction, ReactionError, Room, RoomChange, RoomError, RoomList, RoomName, RoomNameError, Token, Topic, TopicError,
     mention,
 };
-pub use history::{Index, MessageId};
+pub use history::{Index, MessageId, TakeoverRefusal};
 pub use keyspace::{Refusal as LockRefusal, Usage as LockUsage};
 pub use member::locks::{LockError, LockOptions, LockStatus};
 pub use member::work::{MemberWork, WorkState, WorkStatus};

@@ -1,8 +1,7 @@
 //! Errors of the commands that the application gives: one enum per operation.
 
-use history::MessageId;
+use history::{MessageId, TakeoverRefusal};
 use overlay::PeerId;
-use overlay::wording::VOTERS;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
@@ -171,15 +170,12 @@ pub enum TakeoverError {
     /// This member does not lead. The field is the leader, if there is one.
     #[error("only the leader can take over{}", .0.as_ref().map_or_else(String::new, |name| format!(": ask {}", name.as_str())))]
     NotLeader(Option<Name>),
-    /// The command must name exactly the unreachable voters, which are in the field. With fixed voters, this is also the
-    /// error while too few members have data directories.
-    #[error(
-        "name exactly the voters that cannot be reached: {}; with {}, a takeover also needs more than N/2 \
-         members with data directories",
-        names(.0),
-        VOTERS.with("N")
-    )]
+    /// The command must name exactly the unreachable voters, which are in the field.
+    #[error("name exactly the voters that cannot be reached: {}", names(.0))]
     Others(Vec<Name>),
+    /// The names are right, but this leader is in no state to go on without those voters.
+    #[error("this member cannot take over, because {0}")]
+    Unable(TakeoverRefusal),
     /// See [`Ended`].
     #[error(transparent)]
     Ended(#[from] Ended),

@@ -571,7 +571,7 @@ impl Group {
     ///
     /// # Errors
     ///
-    /// There is a quorum, another peer leads, or the names are not exactly those of the missing voters.
+    /// There is a quorum, another peer leads, the names are not exactly those of the missing voters, or the log refuses.
     pub fn takeover(&mut self, lost: &[String], now: Now) -> Result<(), TakeoverError> {
         let engine = self.at(now);
         takeover::take_over(lost, &engine.members, &mut engine.cx)?;

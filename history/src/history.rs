@@ -13,7 +13,7 @@ use crate::confirmation::Confirmation;
 use crate::early::Early;
 use crate::event::HistoryEvent;
 use crate::flow::{Feed, Flow, FlowMessage};
-use crate::log::{Beat, Durable, Log, LogConfig, LogMessage, Loss, Peer, Write};
+use crate::log::{Beat, Durable, Log, LogConfig, LogMessage, Loss, Peer, TakeoverRefusal, Write};
 use crate::placeholder::WriteFilter;
 use crate::pool::lamport_at;
 use crate::pool::{Baseline, Limits, MAX_BODY_BYTES, Message, Pool, SayError, To, Transmit};
@@ -411,7 +411,7 @@ impl<P: Peer> History<P> {
     }
 
     /// Takes over the group without its lost voters: see [`Log::takeover`].
-    pub fn takeover(&mut self, lost: &[P], now: Instant) -> bool {
+    pub fn takeover(&mut self, lost: &[P], now: Instant) -> Result<(), TakeoverRefusal> {
         let begun = self.log.takeover(lost, now);
         self.pump(now);
         begun

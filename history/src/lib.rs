@@ -117,7 +117,7 @@ pub use log::{
     MAX_VOTERS, Op, Peer, Piece, Prepare, Promise, Read, RunningHash, SEAT_TIMEOUT, Snapshot, SnapshotPiece, Standing,
     SyncPiece, Write, hand_over,
 };
-pub use log::{Split, Swap};
+pub use log::{Split, Swap, TakeoverRefusal};
 pub use placeholder::{WriteFilter, is_withheld};
 pub use pool::{
     Baseline, Counts, Event, Limits, MAX_BODY_BYTES, MAX_HEADS, Message, Pool, Range, SayError, To, Transmit, Want,

@@ -1,6 +1,7 @@
 //! Why a member cannot be given up, or why that has not brought the quorum back.
 
 use group::{AwaitedVoter, Name, RemoveError, TakeoverError, Timestamp};
+use history::TakeoverRefusal;
 use overlay::PeerId;
 use thiserror::Error;
 
@@ -55,6 +56,8 @@ pub enum GiveUpError {
     Awaited(Vec<AwaitedVoter>),
     /// The time is up, and these voters are missing. A takeover that has begun may still finish, but none will begin.
     Unfinished(Vec<AwaitedVoter>),
+    /// The time is up, and the leader has refused to the last.
+    LeaderUnable(TakeoverRefusal),
 }
 
 /// A takeover that has begun.

@@ -306,8 +306,8 @@ impl Node {
     ///
     /// # Errors
     ///
-    /// There is a quorum, another member leads, or `lost` does not name exactly the missing voters. With fixed voters,
-    /// the last error also comes while [disks are lacking](Self::disks_lacking).
+    /// There is a quorum, another member leads, or `lost` does not name exactly the missing voters. Or this member is
+    /// unable to take over, for example while [disks are lacking](Self::disks_lacking).
     pub async fn takeover(&self, lost: Vec<String>) -> Result<(), TakeoverError> {
         self.call(move |cx| cx.member.lost_voters().takeover(&lost, cx.now)).await?
     }

@@ -5,6 +5,8 @@
 //! might still be working, so Ana has to declare them dead. The log then begins a new *history*, a branch of itself,
 //! with the reachable members, and whatever only a and b had is lost.
 
+use history::TakeoverRefusal;
+
 use super::context::Context;
 use super::members::Members;
 use crate::error::TakeoverError;
@@ -31,10 +33,11 @@ pub(super) fn take_over(lost: &[String], members: &Members, cx: &mut Context) ->
     // The log wants its own list. That may be longer than the one for people, which leaves out this member itself, and
     // voters that are back under another id.
     let given_up = cx.timeline.history().log().missing_voters();
-    let has_begun = cx.timeline.history_mut().takeover(&given_up, cx.now.instant);
-    // The log may still refuse, for example if a group with a fixed number of voters has too few members with disks in
-    // reach, or if this member reaches a voter of an earlier takeover. Those refusals have no error of their own.
-    if has_begun { Ok(()) } else { Err(TakeoverError::Others(missing_names)) }
+    match cx.timeline.history_mut().takeover(&given_up, cx.now.instant) {
+        Ok(()) => Ok(()),
+        Err(TakeoverRefusal::OtherVoters) => Err(TakeoverError::Others(missing_names)),
+        Err(refusal) => Err(TakeoverError::Unable(refusal)),
+    }
 }
 
 /// Returns names in a form that compares equal whatever their order and their case.

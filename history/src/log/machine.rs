@@ -16,6 +16,7 @@ use super::paxos::lead::{Lead, Mandate};
 use super::peers::Peers;
 use super::reconfiguration::fixed;
 use super::reconfiguration::voters::Voters;
+use super::refusal::TakeoverRefusal;
 use super::replica::{Phase, Replica};
 use super::{
     Chain, Config, DiskState, Durable, Entries, Entry, Log, LogConfig, LogEvent, LogMessage, LogTransmit, Loss, Peer,
@@ -323,23 +324,41 @@ impl<P: Peer> Log<P> {
     }
 
     /// Begins a takeover: a person has said that the [missing voters](Self::missing_voters), exactly `lost`, are dead.
-    /// The reachable members go on without them, in a new regime. Returns false if no voter is missing, if `lost`
-    /// differs, if this peer is not the elected leader, if its disk has failed, if
-    /// [disks are lacking](Self::disks_lacking), or if a voter of an earlier takeover from this history is in reach.
-    pub fn takeover(&mut self, lost: &[P], now: Instant) -> bool {
+    /// The reachable members go on without them, in a new regime.
+    ///
+    /// # Errors
+    ///
+    /// Nothing has changed, for the reason that the error gives.
+    pub fn takeover(&mut self, lost: &[P], now: Instant) -> Result<(), TakeoverRefusal> {
+        if self.breach.is_some() {
+            return Err(TakeoverRefusal::Halted);
+        }
+        if self.peers.is_suspended {
+            return Err(TakeoverRefusal::Suspended);
+        }
+        // This peer is about to hand over to a voter of that history. A rival takeover would leave each side without
+        // its quorum.
+        if self.is_superseded() {
+            return Err(TakeoverRefusal::Superseded);
+        }
+        if !self.peers.is_elected() {
+            return Err(TakeoverRefusal::NotElected);
+        }
         let missing = self.missing_voters();
         let mut lost = lost.to_vec();
         lost.sort_unstable();
-        // This peer is about to hand over to that voter. A rival takeover would leave each side without its quorum.
-        let is_superseded = self.peers.successor(self.replica.history(), &self.replica).is_some();
-        let leads = self.peers.is_elected() && !is_superseded && !self.peers.is_suspended && self.breach.is_none();
-        // Without its own disk, the takeover would wait, and happen at some later time that nobody has chosen.
-        let has_disks = self.disks_lacking() == 0 && !self.peers.has_failed_disk(self.me());
-        let may = leads && !missing.is_empty() && missing == lost && has_disks;
-        if may {
-            self.step(now, |log| log.proposer().prepare(Attempt::Takeover));
+        if missing.is_empty() || missing != lost {
+            return Err(TakeoverRefusal::OtherVoters);
         }
-        may
+        // Without its own disk, the takeover would wait, and happen at some later time that nobody has chosen.
+        if self.peers.has_failed_disk(self.me()) {
+            return Err(TakeoverRefusal::FailedDisk);
+        }
+        if self.disks_lacking() > 0 {
+            return Err(TakeoverRefusal::TooFewDisks);
+        }
+        self.step(now, |log| log.proposer().prepare(Attempt::Takeover));
+        Ok(())
     }
 
     /// Begins to leave the group. [`LogEvent::Left`] says when this peer may go, after 2 s at the latest. A fixed

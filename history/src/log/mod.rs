@@ -98,6 +98,7 @@ mod piece;
 mod quorum;
 mod reconfiguration;
 mod recovery;
+mod refusal;
 mod replica;
 mod stamp;
 mod step;
@@ -130,6 +131,7 @@ pub use peers::doubts::Inquiry;
 pub use peers::members::{Loss, Swap};
 pub use piece::Piece;
 pub use reconfiguration::succession::hand_over;
+pub use refusal::TakeoverRefusal;
 pub(crate) use replica::chain::Chain;
 pub(crate) use replica::prefix::within_message;
 

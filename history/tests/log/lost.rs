@@ -198,7 +198,7 @@ fn whoever_takes_over_from_a_founder_that_nobody_heard_of_again_keeps_the_founda
     log.handle_message(1, sync(ballot, founded, 0, RunningHash::default(), vec![config]), now);
     log.handle_unreachable(1, Loss::Gone, now);
     log.handle_leader(Some(2), now);
-    assert_eq!((log.decided(), log.accepted_len(), log.takeover(&[1], now)), (0, 1, true));
+    assert_eq!((log.decided(), log.accepted_len(), log.takeover(&[1], now)), (0, 1, Ok(())));
     while let Some(write) = log.poll_write() {
         log.handle_written(write.ticket, now);
     }

@@ -122,7 +122,7 @@ fn no_place_is_taken_back_but_those_behind_the_fork() {
     sim.pass(5 * SECOND);
     let now = sim.now;
     let longer = decided(&sim, 1);
-    assert_eq!(sim.log_mut(2).map(|log| log.takeover(&[0, 1], now)), Some(true));
+    assert_eq!(sim.log_mut(2).map(|log| log.takeover(&[0, 1], now)), Some(Ok(())));
     sim.pass(100 * Duration::from_millis(1));
     assert!(fork <= decided(&sim, 2) && decided(&sim, 2) < longer);
     sim.heal();
@@ -167,7 +167,7 @@ fn whoever_accepted_a_takeover_follows_it_although_it_learnt_later_places_of_the
     sim.pass(5 * SECOND);
     let (fork, now) = (decided(&sim, 3), sim.now);
     sim.tamper.message = Some(no_news);
-    assert_eq!(sim.log_mut(2).map(|log| log.takeover(&[0, 1], now)), Some(true));
+    assert_eq!(sim.log_mut(2).map(|log| log.takeover(&[0, 1], now)), Some(Ok(())));
     until(&mut sim, |sim| regime(sim, 2) != regime(sim, 3));
     let accepted = sim.log(3).and_then(|log| log.accepted_regime());
     assert_eq!((accepted, decided(&sim, 3)), (regime(&sim, 2), fork));
@@ -381,7 +381,7 @@ fn whoever_took_over_goes_back_to_a_quorum_of_the_history_before() {
     sim.cut(&[0, 1, 1, 0]);
     sim.pass(SECOND);
     let now = sim.now;
-    assert_eq!(sim.log_mut(1).map(|log| log.takeover(&[0, 3], now)), Some(true));
+    assert_eq!(sim.log_mut(1).map(|log| log.takeover(&[0, 3], now)), Some(Ok(())));
     sim.pass(SECOND);
     assert_ne!(regime(&sim, 2), before);
     sim.cut(&[0, 1, 0, 0]);
@@ -403,7 +403,7 @@ fn a_takeover_beside_a_member_of_another_history_needs_no_vote_of_it() {
     sim.cut(&[0, 0, 1, 0, 0]);
     sim.pass(SECOND);
     let (now, before) = (sim.now, regime(&sim, 0));
-    assert_eq!(sim.log_mut(0).map(|log| log.takeover(&[1, 4], now)), Some(true));
+    assert_eq!(sim.log_mut(0).map(|log| log.takeover(&[1, 4], now)), Some(Ok(())));
     sim.pass(5 * SECOND);
     assert!(regime(&sim, 0) > before, "it is decided");
     sim.cut(&[0; 5]);
@@ -419,7 +419,7 @@ fn half_of_a_takeover_with_the_tie_breaker_stands_when_all_meet() {
     sim.cut(&[0, 1, 1, 0]);
     sim.pass(SECOND);
     let now = sim.now;
-    assert_eq!(sim.log_mut(1).map(|log| log.takeover(&[0, 3], now)), Some(true));
+    assert_eq!(sim.log_mut(1).map(|log| log.takeover(&[0, 3], now)), Some(Ok(())));
     sim.pass(SECOND);
     sim.crash(1);
     sim.cut(&[0; 4]);

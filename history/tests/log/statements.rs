@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use history::{
     Ballot, Batch, Beat, Config, Durable, Entry, History, HistoryEvent, Lesson, Limits, Log, LogConfig, LogMessage,
-    Loss, Regime, RunningHash, SayError, Session, SyncPiece,
+    Loss, Regime, RunningHash, SayError, Session, SyncPiece, TakeoverRefusal,
 };
 use uuid::Uuid;
 
@@ -95,8 +95,12 @@ fn of_two_the_other_cannot_know_when_the_tie_breaker_dies_and_goes_on_after_a_ta
     sim.pass(15 * SECOND);
     let now = sim.now;
     assert_eq!(sim.log(1).map(|log| log.applied().is_empty()), Some(true));
-    assert_eq!(sim.log_mut(1).map(|log| log.takeover(&[], now)), Some(false), "those lost are to be named");
-    assert_eq!(sim.log_mut(1).map(|log| log.takeover(&[0], now)), Some(true));
+    assert_eq!(
+        sim.log_mut(1).map(|log| log.takeover(&[], now)),
+        Some(Err(TakeoverRefusal::OtherVoters)),
+        "those lost are to be named"
+    );
+    assert_eq!(sim.log_mut(1).map(|log| log.takeover(&[0], now)), Some(Ok(())));
     sim.pass(3 * SECOND);
     assert_eq!(voters(&sim, 1), [1]);
     sim.assert_converged("taken over");
@@ -111,7 +115,7 @@ fn after_a_takeover_on_one_side_the_other_gives_its_lines_back_and_follows() {
     sim.say(1, 5);
     sim.pass(SECOND);
     let now = sim.now;
-    assert_eq!(sim.log_mut(2).map(|log| log.takeover(&[0, 1], now)), Some(true));
+    assert_eq!(sim.log_mut(2).map(|log| log.takeover(&[0, 1], now)), Some(Ok(())));
     sim.say(2, 5);
     sim.pass(5 * SECOND);
     assert_eq!(voters(&sim, 2), [2, 3]);

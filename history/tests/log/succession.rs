@@ -62,7 +62,7 @@ fn three_go_on_after_one_takeover_and_no_confirmed_line_moves() {
     sim.pass(15 * SECOND);
     assert_eq!(sim.log(3).map(|log| log.decided()), before, "none of them can speak for the others");
     let now = sim.now;
-    assert_eq!(sim.log_mut(3).map(|log| log.takeover(&[0, 1, 2], now)), Some(true));
+    assert_eq!(sim.log_mut(3).map(|log| log.takeover(&[0, 1, 2], now)), Some(Ok(())));
     goes_on(&mut sim);
     assert_eq!(voters(&sim, 3), [3, 4, 5]);
 }

@@ -384,7 +384,7 @@ impl World {
     fn take_over(&mut self, id: Id, space: &Meeting) {
         self.input(id, space, |log, now| {
             let missing = log.missing_voters();
-            log.takeover(&missing, now);
+            _ = log.takeover(&missing, now);
         });
     }
 

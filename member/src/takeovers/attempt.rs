@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use group::{Group, Now, RemoveError};
+use history::TakeoverRefusal;
 use overlay::PeerId;
 
 use super::message::{Answer, Request, TICKET_LIFETIME};
@@ -22,6 +23,8 @@ pub(super) struct Attempt {
     deadline: Instant,
     /// The first barrier that was requested. Once it is passed, a majority has followed the leader.
     barrier: Option<u64>,
+    /// Why the leader has refused the last attempt, which is the verdict if the time runs out.
+    refusal: Option<TakeoverRefusal>,
     phase: Phase,
 }
 
@@ -48,7 +51,8 @@ pub(super) enum Step {
 
 impl Attempt {
     pub(super) fn new(lost: Vec<PeerId>, now: Instant) -> Self {
-        Self { lost, deadline: now + VERDICT_TIMEOUT, barrier: None, phase: Phase::Due { at: now, ticket: None } }
+        let phase = Phase::Due { at: now, ticket: None };
+        Self { lost, deadline: now + VERDICT_TIMEOUT, barrier: None, refusal: None, phase }
     }
 
     pub(super) fn with_removal(request: u64, lost: LostMember, group: &mut Group, now: Now) -> Self {
@@ -69,13 +73,18 @@ impl Attempt {
 
     /// Takes the leader's answer, or `None` if that is lost.
     pub(super) fn handle_answer(&mut self, answer: Option<Answer>, group: &Group, now: Instant) {
+        match answer {
+            Some(Answer::Refused(refusal)) => self.refusal = Some(refusal),
+            Some(Answer::Wait) => self.refusal = None,
+            _ => {}
+        }
         self.phase = match answer {
             Some(Answer::Ticket(ticket)) => Phase::Due { at: now, ticket: Some(ticket) },
             Some(Answer::Awaited(voters)) => {
                 let voters = voters.into_iter().map(|(id, name)| group.voter_view().describe(id, name));
                 Phase::Failed(GiveUpError::Awaited(voters.collect()))
             }
-            Some(Answer::Wait) | None => Phase::Due { at: now + RETRY_INTERVAL, ticket: None },
+            Some(Answer::Wait | Answer::Refused(_)) | None => Phase::Due { at: now + RETRY_INTERVAL, ticket: None },
         };
     }
 
@@ -85,7 +94,11 @@ impl Attempt {
             Phase::Failed(ref error) => Some(Step::Finish(Err(error.clone()))),
             _ if self.is_confirming(group) => Some(Step::Finish(Ok(()))),
             _ if self.deadline <= now.instant => {
-                Some(Step::Finish(Err(GiveUpError::Unfinished(group.voter_view().awaited().voters))))
+                let error = match self.refusal {
+                    Some(refusal) => GiveUpError::LeaderUnable(refusal),
+                    None => GiveUpError::Unfinished(group.voter_view().awaited().voters),
+                };
+                Some(Step::Finish(Err(error)))
             }
             Phase::Due { at, ticket } if at <= now.instant => Some(self.ask(ticket, group, now)),
             Phase::Due { .. } | Phase::Asking => None,

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use group::Name;
+use history::TakeoverRefusal;
 use overlay::PeerId;
 use serde::{Deserialize, Serialize};
 
@@ -19,12 +20,14 @@ pub(super) struct Request {
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(super) enum Answer {
-    /// Ask again if no quorum follows. The receiver has one, is taking over, or cannot do so at present.
+    /// Ask again if no quorum follows. The receiver has one, is taking over, or waits for voters to merge.
     Wait,
     /// The leader takes over if the request is repeated with this ticket.
     Ticket(u64),
     /// These voters are away too, and nobody has given them up.
     Awaited(Vec<(PeerId, Name)>),
+    /// The leader's log has refused. The reason may pass, so ask again, as after an answer that is lost or unknown.
+    Refused(TakeoverRefusal),
 }
 
 /// Reads any bytes as a request and as an answer.
@@ -52,6 +55,7 @@ mod tests {
         assert_eq!(hex(&Answer::Ticket(9)), "000000010000000000000009");
         let awaited = Answer::Awaited(vec![(VOTER, "cy".parse().unwrap())]);
         assert_eq!(hex(&awaited), format!("000000020000000000000001{VOTER_BYTES}00000000000000026379"));
+        assert_eq!(hex(&Answer::Refused(TakeoverRefusal::TooFewDisks)), "0000000300000006");
     }
 
     fn hex(message: &impl Serialize) -> String {

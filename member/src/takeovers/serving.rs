@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use chat::Chat;
-use group::{Group, Now};
+use group::{Group, Now, TakeoverError};
 use overlay::PeerId;
 use tracing::info;
 
@@ -73,13 +73,18 @@ impl Server {
             return Answer::Ticket(ticket);
         }
         let missing: Vec<_> = group.missing_voters().iter().map(|name| name.as_str().to_owned()).collect();
-        if group.takeover(&missing, now).is_ok() {
-            info!(by = %group.name_of(from), ?missing, "giving up lost voters");
-            self.state = State::TakingOver { until: now.instant + UNDISTURBED };
-            chat.handle_takeover(now);
-            outbox.push_back(Output::TakeoverBegun);
+        match group.takeover(&missing, now) {
+            Ok(()) => {
+                info!(by = %group.name_of(from), ?missing, "giving up lost voters");
+                self.state = State::TakingOver { until: now.instant + UNDISTURBED };
+                chat.handle_takeover(now);
+                outbox.push_back(Output::TakeoverBegun);
+                Answer::Wait
+            }
+            Err(TakeoverError::Unable(refusal)) => Answer::Refused(refusal),
+            // No voter is missing, so a quorum is about to form.
+            Err(_) => Answer::Wait,
         }
-        Answer::Wait
     }
 
     /// Returns true once the [`MERGE_TIME`] is over. A wait that an earlier command began does not count.

@@ -22,7 +22,7 @@ pub(super) async fn remove(node: &Node, given: &str) -> Outcome {
     let watch = LevelWatch::begin(node).await?;
     let verdict = node.voters().remove_lost(lost).await?;
     if let Err(refusal) = &verdict
-        && !matches!(refusal, GiveUpError::Awaited(_) | GiveUpError::Unfinished(_))
+        && !matches!(refusal, GiveUpError::Awaited(_) | GiveUpError::Unfinished(_) | GiveUpError::LeaderUnable(_))
     {
         return Err(explain(refusal.clone(), |why| why));
     }
@@ -68,6 +68,9 @@ pub(super) fn explain(error: GiveUpError, complete: impl FnOnce(String) -> Strin
              each that is gone for good",
             list(&voters)
         ))),
+        GiveUpError::LeaderUnable(refusal) => {
+            CommandError::StillAwaited(complete(format!("the leader cannot take over, because {refusal}")))
+        }
         GiveUpError::Unfinished(voters) => {
             let who = if voters.is_empty() { String::new() } else { format!(" (no vote from {})", list(&voters)) };
             let why = format!("messages are not confirmed yet{who}: repeat the command, or ask `doctor` why");

@@ -259,7 +259,7 @@ impl Recovery {
         // their logs present, nothing can be lost. The first voters to come back might lack confirmed messages.
         if is_due && cx.timeline.missing_voters().is_empty() {
             let former = cx.timeline.history().log().missing_voters();
-            let has_begun = cx.timeline.history_mut().takeover(&former, now);
+            let has_begun = cx.timeline.history_mut().takeover(&former, now).is_ok();
             if has_begun {
                 info!(?former, "taking over from voters that are back under other ids");
             }

@@ -168,7 +168,7 @@ impl World {
                 let (leader, missing) = (self.linked[0], self.host(self.linked[0]).log.missing_voters());
                 let log = &self.host(leader).log;
                 let has_quorum = log.has_majorities(|voter| !missing.contains(&voter) && log.doubt_of(voter).is_none());
-                (!has_quorum && self.input(leader, |host| host.log.takeover(&missing, now))).then_some(())?;
+                (!has_quorum && self.input(leader, |host| host.log.takeover(&missing, now).is_ok())).then_some(())?;
                 self.alive.retain(|id| self.linked.contains(id) || !missing.contains(id));
                 self.deliver(lost);
             }

@@ -4,7 +4,8 @@ use folkmoot::text::TextError;
 use folkmoot::{
     AccountError, AllowError, CalcError, ClaimError, EditError, FileError, HistoryError, HookError, InviteOnceError,
     KeepError, LeaderError, LockError, LockRefusal, MsgError, NameRefusal, PostError, ProposeError, RemoveError,
-    RemoveRefusal, RoomError, SayError, StepDownError, TakeoverError, TopicError, UpgradeError, VoteError, VotersError,
+    RemoveRefusal, RoomError, SayError, StepDownError, TakeoverError, TakeoverRefusal, TopicError, UpgradeError,
+    VoteError, VotersError,
 };
 use member::takeovers::NotLost;
 
@@ -251,6 +252,8 @@ fn takeover_code(error: &TakeoverError) -> &'static str {
         TakeoverError::Held => "quorum_held",
         TakeoverError::NotLeader(_) => "not_leader",
         TakeoverError::Others(_) => "wrong_lost",
+        TakeoverError::Unable(TakeoverRefusal::TooFewDisks) => "too_few_disks",
+        TakeoverError::Unable(_) => "no_quorum",
         TakeoverError::Ended(_) => "left",
     }
 }
