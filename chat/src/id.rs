@@ -4,6 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use overlay::PeerId;
+use secure::hex;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
@@ -24,7 +25,7 @@ macro_rules! hexadecimal {
 
         impl fmt::Display for $name {
             fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                self.0.iter().try_for_each(|byte| write!(f, "{byte:02x}"))
+                f.write_str(&hex::encode(&self.0))
             }
         }
 
@@ -32,7 +33,7 @@ macro_rules! hexadecimal {
             type Err = ParseIdError;
 
             fn from_str(text: &str) -> Result<Self, ParseIdError> {
-                parse(text).map(Self).ok_or(ParseIdError(2 * $bytes))
+                hex::decode(text).map(Self).ok_or(ParseIdError(2 * $bytes))
             }
         }
     };
@@ -116,13 +117,6 @@ impl fmt::Debug for Token {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("Token")
     }
-}
-
-fn parse<const N: usize>(text: &str) -> Option<[u8; N]> {
-    let digit = |digit: u8| char::from(digit).to_digit(16).map(|value| value as u8);
-    let pairs = (text.len() == 2 * N).then(|| text.as_bytes().chunks(2))?;
-    let bytes: Option<Vec<_>> = pairs.map(|pair| Some(digit(pair[0])? << 4 | digit(pair[1])?)).collect();
-    bytes?.try_into().ok()
 }
 
 /// Names an alert in the same way at every member, and each time that it fires.

@@ -98,7 +98,7 @@ pub use crate::roll::Roll;
 pub use crate::secret::{Secret, SecretId, SecretIdError};
 pub use crate::secrets::{MAX_SECRET_FILE_BYTES, Secrets, SecretsError};
 pub use crate::seen::SeenFlights;
-pub use crate::text::{TextError, is_confidential};
+pub use crate::text::{TextError, hex, is_confidential};
 pub use crate::words::WordsError;
 /// Bytes as letters and digits, for other texts that must hold some.
 pub mod base32 {

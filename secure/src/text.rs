@@ -4,7 +4,7 @@
 
 use std::sync::LazyLock;
 
-use data_encoding::{DecodeKind, Encoding, Specification};
+use data_encoding::{DecodeKind, Encoding, HEXLOWER_PERMISSIVE, Specification};
 use zeroize::Zeroizing;
 
 use crate::crypto::sha256;
@@ -24,6 +24,21 @@ pub fn encode(bytes: &[u8]) -> String {
 /// Reads what [`encode`] wrote.
 pub fn decode(text: &str) -> Option<Vec<u8>> {
     BASE32.decode(text.as_bytes()).ok()
+}
+
+/// Bytes that are no secret as hexadecimal digits.
+pub mod hex {
+    use super::HEXLOWER_PERMISSIVE;
+
+    /// Returns two lower-case digits for each byte.
+    pub fn encode(bytes: &[u8]) -> String {
+        HEXLOWER_PERMISSIVE.encode(bytes)
+    }
+
+    /// Reads exactly `N` bytes from digits in either case.
+    pub fn decode<const N: usize>(digits: &str) -> Option<[u8; N]> {
+        HEXLOWER_PERMISSIVE.decode(digits.as_bytes()).ok()?.try_into().ok()
+    }
 }
 
 /// A kind of line.

@@ -9,6 +9,7 @@ use std::fs;
 use chat::Record;
 use history::Entry;
 use rusqlite::{Connection, OptionalExtension as _};
+use secure::hex;
 
 use super::columns::{self, ENTRY};
 use super::files::Files;
@@ -52,9 +53,10 @@ pub(super) fn rebuild(connection: &Connection) -> columns::Result<Vec<Record>> {
 
 /// Writes the rows into a folder of their own, which `doctor` reports until somebody deletes it.
 pub(super) fn set_aside(files: &Files, rows: &[Record]) -> std::io::Result<std::path::PathBuf> {
-    let hex = |bytes: &[u8]| bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>();
-    let line =
-        |row: &Record| format!("{:?} {} {}\n", row.kind, hex(&row.key), hex(row.value.as_deref().unwrap_or_default()));
+    let line = |row: &Record| {
+        let value = row.value.as_deref().unwrap_or_default();
+        format!("{:?} {} {}\n", row.kind, hex::encode(&row.key), hex::encode(value))
+    };
     let folder = quarantine::make_target(files, quarantine::FACTS)?;
     fs::write(folder.join("chat.txt"), rows.iter().map(line).collect::<String>())?;
     crate::platform::sync_directory(&files.directory)?;

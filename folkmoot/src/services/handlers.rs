@@ -14,6 +14,7 @@ use futures::future::{BoxFuture, Either, select};
 use futures::{FutureExt, Stream, StreamExt};
 use group::{Done, MAX_REQUEST_NAMES, ServeError, Task};
 use overlay::PeerId;
+use secure::hex;
 use serde::{Serialize, Serializer};
 use transport::runtime;
 
@@ -44,7 +45,7 @@ impl Fence {
 
 impl fmt::Display for Fence {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.to_bytes().iter().try_for_each(|byte| write!(f, "{byte:02x}"))
+        f.write_str(&hex::encode(&self.to_bytes()))
     }
 }
 

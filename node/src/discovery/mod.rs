@@ -17,6 +17,7 @@ use futures::channel::oneshot;
 use futures::future::{BoxFuture, select};
 use futures::stream::{FuturesOrdered, FuturesUnordered, StreamExt as _};
 use futures::{FutureExt as _, select};
+use secure::hex;
 use tracing::warn;
 use transport::runtime::timeout;
 use transport::{DialError, PeerInfo, Refusal};
@@ -394,7 +395,7 @@ fn unreachable(why: &str) -> String {
 /// Returns the tags by which members of the group recognise each other's announcements. Strangers learn nothing from
 /// them.
 fn tags(config: &Config) -> Vec<String> {
-    let tag = |secret: &Secret| secret.discovery_tag(&config.group).iter().map(|byte| format!("{byte:02x}")).collect();
+    let tag = |secret: &Secret| hex::encode(&secret.discovery_tag(&config.group));
     config.secrets.iter().map(tag).collect()
 }
 

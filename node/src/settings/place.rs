@@ -1,10 +1,10 @@
 //! The places of control sockets.
 
-use std::fmt::Write as _;
 use std::path::PathBuf;
 use std::str::FromStr;
 
 use history::sha256;
+use secure::hex;
 
 /// The number of bytes of the hash in a file's name. No user runs so many members that two would share it.
 const HASH_BYTES: usize = 8;
@@ -60,9 +60,7 @@ pub(crate) fn usual(group: &str, name: &str) -> Option<PathBuf> {
 /// Returns the file's name. It is short, since the path of a socket has 107 bytes at most.
 pub(crate) fn file_name(group: &str, name: &str) -> String {
     let hash = sha256(&[group.as_bytes(), &[0], name.as_bytes()]);
-    let mut file = String::new();
-    hash.iter().take(HASH_BYTES).for_each(|byte| _ = write!(file, "{byte:02x}"));
-    file + ".sock"
+    hex::encode(&hash[..HASH_BYTES]) + ".sock"
 }
 
 #[cfg(test)]

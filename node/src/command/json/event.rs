@@ -1,6 +1,6 @@
 //! The lines for events, with the fields that the interface names.
 
-use std::fmt::{Display, Write as _};
+use std::fmt::Display;
 use std::net::SocketAddr;
 
 use chat::Mentioned;
@@ -8,6 +8,7 @@ use folkmoot::mention::{Audience, Callee};
 use folkmoot::{
     Address, Annotation, ByeReason, Entry, Event, Member, Message, MessageId, Name, Node, PeerId, Report, Update,
 };
+use secure::hex;
 use serde::Serialize;
 use serde_json::Value::{self, Null};
 use serde_json::json;
@@ -184,7 +185,7 @@ fn event(event: &Event, epoch: u64) -> Option<String> {
             let id = text(id);
             let index = json!(index);
             let from = text(from);
-            let bytes = json!(hex(bytes));
+            let bytes = json!(hex::encode(bytes));
             let fields = [("id", id), ("index", index), ("from_id", from), ("kind", json!(kind)), ("bytes", bytes)];
             line("entry", Object(fields))
         }
@@ -271,15 +272,6 @@ pub(crate) fn bye(reason: &str) -> String {
 
 fn text(value: &dyn Display) -> Value {
     Value::String(value.to_string())
-}
-
-/// Returns two lower-case digits for each byte.
-fn hex(bytes: &[u8]) -> String {
-    let mut digits = String::with_capacity(2 * bytes.len());
-    for byte in bytes {
-        let _ = write!(digits, "{byte:02x}");
-    }
-    digits
 }
 
 #[cfg(test)]
