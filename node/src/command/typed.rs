@@ -150,7 +150,7 @@ pub(crate) fn private_start(text: &str) -> Option<&str> {
     let word = first_word(start).0;
     let signs = if word.starts_with(FULL_WIDTH) { FULL_WIDTH } else { ['@', '/'] };
     let name = word.strip_prefix(signs).filter(|name| !name.contains(signs))?.to_lowercase();
-    let letters: Vec<_> = name.chars().take(MAX_COMPARED).collect();
+    let letters: String = name.chars().take(MAX_COMPARED).collect();
     let is_typo = ["msg", "message", "reply"].into_iter().any(|meant| is_within_one_slip(&letters, meant));
     let is_answer = name == "r" && word.starts_with(['/', '／']);
     (name.starts_with("msg") || is_answer || is_typo || PRIVATE_ELSEWHERE.contains(&&*name)).then_some(start)
@@ -365,11 +365,12 @@ pub(crate) fn nearest(word: &str, known: impl Iterator<Item = &'static Form>) ->
     if let Some((_, meant)) = synonyms.find(|(other, _)| *other == word) {
         return Some(meant);
     }
-    let letters: Vec<char> = word.chars().take(MAX_COMPARED).collect();
+    let letters: String = word.chars().take(MAX_COMPARED).collect();
+    let length = letters.chars().count();
     let closeness = |name: &str| {
-        let is_begun = letters.len() > 1 && name.starts_with(&word);
-        let has_one_slip = letters.len() >= MIN_FOR_ONE_SLIP && is_within_one_slip(&letters, name);
-        let has_two_slips = letters.len() >= MIN_FOR_TWO_SLIPS && edits(&letters, name) <= 2;
+        let is_begun = length > 1 && name.starts_with(&word);
+        let has_one_slip = length >= MIN_FOR_ONE_SLIP && is_within_one_slip(&letters, name);
+        let has_two_slips = length >= MIN_FOR_TWO_SLIPS && strsim::levenshtein(&letters, name) <= 2;
         [is_begun, has_one_slip, has_two_slips].into_iter().position(|is_close| is_close)
     };
     known.filter_map(|form| Some((closeness(form.name)?, form.name))).min().map(|(_, name)| name)
@@ -385,28 +386,8 @@ const MIN_FOR_TWO_SLIPS: usize = 7;
 const MAX_COMPARED: usize = 32;
 
 /// Returns true if two words differ by at most one edit, or by one swap of neighbouring characters.
-pub(crate) fn is_within_one_slip(typed: &[char], meant: &str) -> bool {
-    let is_swapped_at = |at: usize| {
-        let mut swapped = typed.to_vec();
-        swapped.swap(at - 1, at);
-        meant.chars().eq(swapped)
-    };
-    edits(typed, meant) <= 1 || (1..typed.len()).any(is_swapped_at)
-}
-
-/// Counts the characters to insert, delete or replace to turn one word into the other (Levenshtein, 1965).
-pub(crate) fn edits(from: &[char], to: &str) -> usize {
-    let to: Vec<char> = to.chars().collect();
-    let mut row: Vec<usize> = (0..=to.len()).collect();
-    for (i, from) in from.iter().enumerate() {
-        let mut diagonal = std::mem::replace(&mut row[0], i + 1);
-        for (j, to) in to.iter().enumerate() {
-            let replaced = diagonal + usize::from(from != to);
-            diagonal = row[j + 1];
-            row[j + 1] = replaced.min(row[j] + 1).min(diagonal + 1);
-        }
-    }
-    row[to.len()]
+pub(crate) fn is_within_one_slip(typed: &str, meant: &str) -> bool {
+    strsim::osa_distance(typed, meant) <= 1
 }
 
 #[cfg(test)]

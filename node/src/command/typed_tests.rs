@@ -216,13 +216,6 @@ fn a_vote_is_on_a_number_and_nothing_is_proposed_without_words() {
 }
 
 #[test]
-fn edits_are_counted() {
-    for (from, to, distance) in [("", "", 0), ("abc", "abc", 0), ("", "abc", 3), ("kitten", "sitting", 3)] {
-        assert_eq!(edits(&from.chars().collect::<Vec<_>>(), to), distance);
-    }
-}
-
-#[test]
 fn a_draft_may_begin_with_a_mention_unless_it_looks_like_a_mistyped_private_message() {
     let names = ["bob", "meg", "help"].map(|name| name.parse().unwrap());
     for draft in ["@bob look", "@Bob, look", "@bob's box is down", "@meg hello"] {

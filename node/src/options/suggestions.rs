@@ -5,7 +5,7 @@ use std::ffi::OsString;
 use folkmoot::text::quote;
 use structopt::clap::{App, Error, ErrorKind};
 
-use crate::command::typed::{edits, is_within_one_slip};
+use crate::command::typed::is_within_one_slip;
 
 /// Our options and commands, each with the words that similar tools use for it.
 const SYNONYMS: [(&str, &[&str]); 11] = [
@@ -70,14 +70,14 @@ fn closest<'a>(word: &str, names: impl IntoIterator<Item = &'a str>) -> Option<&
         return None;
     }
     let word = word.to_lowercase();
-    let letters: Vec<char> = word.chars().collect();
-    let distance = |name: &str| match edits(&letters, name) {
+    let length = word.chars().count();
+    let distance = |name: &str| match strsim::levenshtein(&word, name) {
         0 => Some(0),
         _ if SYNONYMS.iter().any(|(ours, theirs)| *ours == name && theirs.contains(&&*word)) => Some(1),
-        _ if letters.len() >= 3 && is_within_one_slip(&letters, name) => Some(2),
-        _ if letters.len() >= 3 && name.starts_with(&word) => Some(3),
+        _ if length >= 3 && is_within_one_slip(&word, name) => Some(2),
+        _ if length >= 3 && name.starts_with(&word) => Some(3),
         // Two edits turn many a word into an unrelated one, such as `restart` into `restore`.
-        2 if letters.len() >= 8 => Some(4),
+        2 if length >= 8 => Some(4),
         _ => None,
     };
     names.into_iter().filter_map(|name| Some((distance(name)?, name))).min().map(|(_, name)| name)
