@@ -32,20 +32,6 @@ pub fn unquote(quoted: &str) -> Zeroizing<String> {
     text
 }
 
-/// Removes the escape sequences with which programs colour their output. Any other stays, and is shown as text.
-pub fn without_colours(text: &str) -> String {
-    let mut parts = text.split("\u{1b}[");
-    let first = parts.next().unwrap_or_default().to_owned();
-    parts.fold(first, |plain, part| {
-        let rest = part.trim_start_matches(|c: char| c.is_ascii_digit() || matches!(c, ';' | ':'));
-        // grep clears the rest of the line behind each colour.
-        match rest.strip_prefix(['m', 'K']) {
-            Some(rest) => plain + rest,
-            None => plain + "\u{1b}[" + part,
-        }
-    })
-}
-
 /// Checks that any bytes are refused or cleaned without reallocating.
 ///
 /// # Panics
@@ -55,7 +41,6 @@ pub fn without_colours(text: &str) -> String {
 pub fn fuzz(bytes: &[u8]) {
     if let Some(text) = decode(bytes) {
         assert!(!text.contains(BOM) && text.len() <= 2 * bytes.len() && unquote(&text).len() <= text.len());
-        assert!(without_colours(&text).len() <= text.len());
     }
 }
 

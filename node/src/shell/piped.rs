@@ -4,6 +4,7 @@ use std::io::{self, BufRead as _, IsTerminal as _, Read as _};
 use std::sync::mpsc;
 use std::time::Duration;
 
+use chat::markup::without_colours;
 use folkmoot::internal::input;
 use folkmoot::text::MAX_TEXT_BYTES;
 use transport::runtime::spawn_thread;
@@ -55,7 +56,7 @@ fn read_text() -> Result<String, Failure> {
         return Err(too_long());
     }
     let text = input::decode(&bytes).ok_or_else(|| refuse("is not UTF-8 or UTF-16 text"))?;
-    let text = input::without_colours(&text);
+    let text = without_colours(&text);
     let text = text.strip_suffix("\r\n").or_else(|| text.strip_suffix('\n')).unwrap_or(&text);
     (text.len() <= MAX_TEXT_BYTES).then(|| text.into()).ok_or_else(too_long)
 }

@@ -158,8 +158,8 @@ fn the_output_of_a_command_is_one_message_and_never_a_command() {
         fs::write(mesh.path("input"), content).unwrap();
         mesh.shell("alice", &["say", "--stdin"]).stdin(File::open(mesh.path("input")).unwrap()).output().unwrap()
     };
-    assert!(say(b"@exit\n\t\x1b[1;31m\x1b[Kindented\x1b[m\x1b[2J\n").status.success());
-    mesh.peer("alice").hears("@exit\n\tindented\u{1b}[2J");
+    assert!(say(b"@exit\n\t\x1b[1;31m\x1b[Kindented\x1b[m\x1b[2J\x1b!\n").status.success());
+    mesh.peer("alice").hears("@exit\n\tindented\u{1b}!");
     for refused in [&b""[..], &[b'x'; 70_000]] {
         let output = say(refused);
         assert!(!output.status.success() && !output.stderr.is_empty(), "{output:?}");
