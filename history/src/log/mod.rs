@@ -85,6 +85,8 @@ mod durable;
 mod effects;
 mod entries;
 mod entry;
+#[cfg(test)]
+mod letters;
 mod limits;
 mod lineage;
 mod machine;
