@@ -37,6 +37,8 @@ pub(super) mod histories;
 mod lookahead;
 pub(super) mod prefix;
 pub(super) mod snapshots;
+#[cfg(test)]
+mod tests;
 mod validate;
 
 use std::collections::{BTreeMap, BTreeSet};
