@@ -36,3 +36,5 @@ pub(super) mod leader;
 pub(super) mod prepare;
 pub(super) mod proposer;
 mod streaming;
+#[cfg(test)]
+mod tests;
