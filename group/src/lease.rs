@@ -22,6 +22,8 @@ mod ledger;
 #[cfg(test)]
 mod model;
 mod rounds;
+#[cfg(test)]
+mod tests;
 
 use std::time::{Duration, Instant};
 
