@@ -15,6 +15,9 @@
 //! leader is *established* under a *ballot*, its Paxos proposal number, once a quorum has promised that. *Decided*
 //! means the same as confirmed.
 
+#[cfg(test)]
+mod tests;
+
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
