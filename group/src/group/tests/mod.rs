@@ -5,6 +5,7 @@
 //! links, fires timers and delivers frames in a fixed order, so every run is the same. The test then checks the events
 //! and outputs that each peer's [`Mind`] has collected. This file is the harness, and the submodules have the tests.
 
+mod authority;
 mod cases;
 mod entries;
 mod homes;
@@ -48,6 +49,8 @@ struct Net {
     barred: BTreeMap<PeerId, Vec<(PeerId, u64)>>,
     /// The peers whose hellos claim another version, or are lost.
     hellos: BTreeMap<PeerId, Option<&'static str>>,
+    /// The kind of message that is lost although its link works.
+    loses: Option<&'static str>,
     in_flight: VecDeque<(PeerId, PeerId, Bytes)>,
     next_id: u128,
 }
@@ -79,7 +82,7 @@ impl Net {
         let now = Now { instant: crate::clock::start(), wall: Timestamp::from_millis(1_000_000) };
         let (minds, cut, links) = (BTreeMap::new(), BTreeSet::new(), BTreeSet::new());
         let (barred, hellos) = (BTreeMap::new(), BTreeMap::new());
-        Self { now, minds, cut, links, barred, hellos, in_flight: VecDeque::new(), next_id: 1 }
+        Self { now, minds, cut, links, barred, hellos, loses: None, in_flight: VecDeque::new(), next_id: 1 }
     }
 
     /// Starts a peer that joins through others, or founds a group.
@@ -253,6 +256,7 @@ impl Net {
                     let is_older = |peer: PeerId| self.hellos.get(&peer) == Some(&Some("0.1.6"));
                     if let Ok(Incoming::Message(message)) = read_frame(frame.clone()) {
                         match *message {
+                            _ if self.loses == Some(message.kind()) => linked.clear(),
                             Message::Envelope(Envelope::Upgrade(_)) => {
                                 linked.retain(|to| !is_older(id) && !is_older(*to));
                             }
