@@ -140,7 +140,9 @@ impl Auditor {
             };
             self.list_folders();
             // A monitor that keeps asking must not keep the disk busy.
-            if self.caller.is_none() || self.work <= SHORT_PASS || self.work * BREAK_PER_WORK <= last_pass.elapsed() {
+            let is_scheduled = self.caller.is_none();
+            let may_repeat = self.work <= SHORT_PASS || self.work * BREAK_PER_WORK <= last_pass.elapsed();
+            if is_scheduled || may_repeat {
                 self.pass();
                 last_pass = Instant::now();
             }
@@ -224,8 +226,8 @@ impl Auditor {
         // Later entries wait for the next pass, or a busy writer would keep this one from ending.
         let mut checked = 0;
         while checked < last {
-            checked =
-                self.step(&mut connection, |connection| verify::entries_after(connection, checked))?.unwrap_or(last);
+            let reached = self.step(&mut connection, |connection| verify::entries_after(connection, checked))?;
+            checked = reached.unwrap_or(last);
         }
         Ok(())
     }
@@ -237,18 +239,16 @@ impl Auditor {
         check: impl FnOnce(&Connection) -> columns::Result<T>,
     ) -> columns::Result<T> {
         if self.is_ending() {
-            return Err(rusqlite::Error::SqliteFailure(
-                rusqlite::ffi::Error::new(rusqlite::ffi::SQLITE_INTERRUPT),
-                None,
-            )
-            .into());
+            let interrupted = rusqlite::ffi::Error::new(rusqlite::ffi::SQLITE_INTERRUPT);
+            return Err(rusqlite::Error::SqliteFailure(interrupted, None).into());
         }
         let began = Instant::now();
         let checked = check(&*connection.transaction()?)?;
         let took = began.elapsed();
         self.work += took;
         if self.caller.is_none() {
-            self.caller = self.requests.recv_timeout((took * BREAK_PER_WORK).min(MIN_INTERVAL)).ok();
+            let pause = (took * BREAK_PER_WORK).min(MIN_INTERVAL);
+            self.caller = self.requests.recv_timeout(pause).ok();
         }
         Ok(checked)
     }

@@ -123,7 +123,8 @@ pub fn fill(
                 has_erased = erasure::erase_at_once(target, facts::chat(target)?.eraser())?;
             }
             verify::beside_entries(target)?;
-            label::write(target, !has_all_facts, vouched.is_some_and(|index| index <= last))?;
+            let is_current = vouched.is_some_and(|index| index <= last);
+            label::write(target, !has_all_facts, is_current)?;
             Ok(last)
         })?;
         if has_erased {
@@ -190,8 +191,14 @@ pub fn create<T, E: From<BackupError>>(path: &Path, fill: impl FnOnce(&File, &Pa
         }
         crate::platform::sync_directory(&std::path::absolute(path)?.with_file_name("."))
     };
-    let written = fill(&file, &partial).and_then(|filled| Ok(publish().map(|()| filled).map_err(unwritable)?));
-    written.inspect_err(|_| _ = fs::remove_file(&partial))
+    let written = fill(&file, &partial).and_then(|filled| match publish() {
+        Ok(()) => Ok(filled),
+        Err(error) => Err(unwritable(error).into()),
+    });
+    if written.is_err() {
+        let _ = fs::remove_file(&partial);
+    }
+    written
 }
 
 /// Returns true if a database is a backup, and turns it into an ordinary one that only lacks an identity.
@@ -258,7 +265,9 @@ fn reading<T>(directory: &Path, read: impl FnOnce(&Connection) -> columns::Resul
 fn copy(source: &Connection, target: &Connection, mut progress: impl FnMut(u64, u64)) -> columns::Result<u64> {
     let Log { bounds: LogBounds { base, .. }, regime, accepted, .. } = columns::log(source)?;
     let mut decided = voters::confirmed(source)?;
-    charter::read(source)?.iter().try_for_each(|founders| charter::write(target, founders))?;
+    if let Some(founders) = charter::read(source)? {
+        charter::write(target, &founders)?;
+    }
     charter::raise_level(target, charter::level(source)?)?;
     for snapshot in columns::snapshots(source, regime)? {
         decided = decided.max(snapshot.index);
@@ -270,8 +279,9 @@ fn copy(source: &Connection, target: &Connection, mut progress: impl FnMut(u64, 
     while last < decided {
         let mut bytes = 0;
         let entries = columns::entries(source, &sql, last, |weight| {
+            let has_room = bytes < PIECE_BYTES;
             bytes += weight;
-            bytes - weight < PIECE_BYTES
+            has_room
         })?;
         if entries.is_empty() {
             return Err(Unread::Damaged(format!("entry {} is lost", last + 1)));
@@ -366,7 +376,10 @@ fn copy_table(source: &Connection, target: &Connection, table: &str) -> rusqlite
     let mut select = source.prepare(&format!("SELECT * FROM {table}"))?;
     let width = select.column_count();
     let mut insert = target.prepare(&format!("INSERT INTO {table} VALUES ({})", vec!["?"; width].join(",")))?;
-    let mut rows =
-        select.query_map([], |row| (0..width).map(|column| row.get(column)).collect::<Result<Vec<Value>, _>>())?;
-    rows.try_for_each(|row| insert.execute(params_from_iter(row?)).map(drop))
+    let mut rows = select.query([])?;
+    while let Some(row) = rows.next()? {
+        let values: Vec<Value> = (0..width).map(|column| row.get(column)).collect::<Result<_, _>>()?;
+        insert.execute(params_from_iter(values))?;
+    }
+    Ok(())
 }

@@ -36,6 +36,13 @@ pub(super) enum Chore {
     Witness(WitnessRecord),
 }
 
+impl Chore {
+    /// Returns true if the commit with this chore must wait for the disk.
+    fn needs_sync(&self) -> bool {
+        !matches!(self, Self::Observers(_) | Self::Upgrade(_) | Self::Witness(_))
+    }
+}
+
 /// What becomes of old snapshots.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Policy {
@@ -102,11 +109,7 @@ impl Database {
             schema::set_secure_delete(&self.connection, overwrites)?;
             self.overwrites = overwrites;
         }
-        let is_awaited = self.records.iter().any(Record::is_durable)
-            || self
-                .chores
-                .iter()
-                .any(|chore| !matches!(chore, Chore::Observers(_) | Chore::Upgrade(_) | Chore::Witness(_)));
+        let is_awaited = self.records.iter().any(Record::is_durable) || self.chores.iter().any(Chore::needs_sync);
         let synchronous = is_awaited || batches.iter().any(Batch::promises);
         if self.synchronous != synchronous {
             schema::set_synchronous(&self.connection, synchronous)?;
@@ -143,7 +146,9 @@ impl Database {
                 Chore::Witness(record) => witness::write(&transaction, record)?,
             }
         }
-        self.names.iter().try_for_each(|names| names::write(&transaction, names))?;
+        if let Some(names) = &self.names {
+            names::write(&transaction, names)?;
+        }
         records::write(&transaction, &self.records)?;
         if log != self.log {
             columns::write_log(&transaction, &log)?;
@@ -184,8 +189,11 @@ impl Database {
     /// Copies committed pages from the write-ahead log into the database, so that the log can start again from its
     /// beginning. Returns the number of bytes that it could not copy because a reader still sees an older state.
     pub(super) fn checkpoint(&self) -> Result<u64> {
-        let held = |row: &rusqlite::Row<'_>| Ok(row.get::<_, i64>(1)?.abs_diff(row.get(2)?));
-        let pages = self.connection.query_row("PRAGMA wal_checkpoint(PASSIVE)", [], held)?;
+        let pages = self.connection.query_row("PRAGMA wal_checkpoint(PASSIVE)", [], |row| {
+            let in_log: i64 = row.get(1)?;
+            let copied: i64 = row.get(2)?;
+            Ok(in_log.abs_diff(copied))
+        })?;
         Ok(pages * self.connection.pragma_query_value(None, "page_size", unsigned::first)?)
     }
 
@@ -278,25 +286,25 @@ fn apply_op(transaction: &Transaction<'_>, op: &Op<PeerId>, log: &mut Log, polic
         Op::Truncate(len) => cut(transaction, *len)?,
         Op::Append { after, entries } => columns::write_entries(transaction, *after, entries)?,
         Op::SetAside(fork) => {
-            after(transaction, "DELETE FROM aside WHERE idx > ?", 0)?;
+            execute_at(transaction, "DELETE FROM aside WHERE idx > ?", 0)?;
             let columns = columns::ENTRY;
             let copy = format!("INSERT INTO aside ({columns}) SELECT {columns} FROM entries WHERE idx > ?");
-            after(transaction, &copy, *fork)?;
+            execute_at(transaction, &copy, *fork)?;
             cut(transaction, *fork)?;
         }
-        Op::DropAside => after(transaction, "DELETE FROM aside WHERE idx > ?", 0)?,
+        Op::DropAside => execute_at(transaction, "DELETE FROM aside WHERE idx > ?", 0)?,
         Op::Snapshot(snapshot) if policy.keeps_snapshots => {
             columns::write_snapshot(transaction, snapshot)?;
-            after(transaction, "UPDATE snapshot SET taken_at = unixepoch() WHERE idx = ?", snapshot.index)?;
+            execute_at(transaction, "UPDATE snapshot SET taken_at = unixepoch() WHERE idx = ?", snapshot.index)?;
         }
         Op::Snapshot(snapshot) => {
             // The first snapshot stays: the log begins after it, and may need it again.
-            after(transaction, "DELETE FROM snapshot WHERE idx > ?", log.bounds.base)?;
+            execute_at(transaction, "DELETE FROM snapshot WHERE idx > ?", log.bounds.base)?;
             columns::write_snapshot(transaction, snapshot)?;
         }
         Op::Restart { snapshot, kept } => {
-            after(transaction, "DELETE FROM entries WHERE idx > ?", *kept)?;
-            after(transaction, "DELETE FROM snapshot WHERE idx > ?", 0)?;
+            execute_at(transaction, "DELETE FROM entries WHERE idx > ?", *kept)?;
+            execute_at(transaction, "DELETE FROM snapshot WHERE idx > ?", 0)?;
             columns::write_snapshot(transaction, snapshot)?;
         }
     }
@@ -316,15 +324,15 @@ fn apply_pool(transaction: &Transaction<'_>, batch: &Batch) -> Result<()> {
 
 /// Deletes the entries after a place, and the snapshots that depend on them.
 fn cut(transaction: &Transaction<'_>, place: u64) -> Result<()> {
-    after(transaction, "DELETE FROM entries WHERE idx > ?", place)?;
-    after(transaction, "DELETE FROM snapshot WHERE idx > ?", place)
+    execute_at(transaction, "DELETE FROM entries WHERE idx > ?", place)?;
+    execute_at(transaction, "DELETE FROM snapshot WHERE idx > ?", place)
 }
 
-/// Runs `sql` for all places after this one.
-fn after(transaction: &Transaction<'_>, sql: &str, place: u64) -> Result<()> {
-    // No place is higher than that.
-    let place = i64::try_from(place).unwrap_or(i64::MAX);
-    transaction.prepare_cached(sql)?.execute([place])?;
+/// Runs a statement whose only parameter is an index of the log.
+fn execute_at(transaction: &Transaction<'_>, sql: &str, index: u64) -> Result<()> {
+    // SQLite's numbers are signed, so no stored index is higher than that.
+    let index = i64::try_from(index).unwrap_or(i64::MAX);
+    transaction.prepare_cached(sql)?.execute([index])?;
     Ok(())
 }
 

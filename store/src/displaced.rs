@@ -74,7 +74,10 @@ impl Ledger {
 
     /// Notes entries that were appended, the last of them at `last`.
     pub(super) fn watch(&mut self, entries: &Entries<PeerId>, last: u64) {
-        let is_displaced = |entry: &Entry<PeerId>| matches!(entry, Entry::Line(say) if self.sessions.get(&say.id.session).is_some_and(|held| held.contains(&say.id.number)));
+        let is_displaced = |entry: &Entry<PeerId>| {
+            let Entry::Line(say) = entry else { return false };
+            self.sessions.get(&say.id.session).is_some_and(|numbers| numbers.contains(&say.id.number))
+        };
         if !self.sessions.is_empty() && entries.iter().any(|entry| is_displaced(&entry)) {
             self.watched = self.watched.max(last);
         }
@@ -97,9 +100,9 @@ impl Ledger {
         each_line(connection, after, last, |row, say| {
             let deleted = whole.execute(params![say.lamport.cast_signed(), key(say.id).0])?;
             match text.query_row(key(say.id), unsigned::first).optional()? {
-                Some(was) => {
+                Some(old_index) => {
                     counts.stranded = counts.stranded.saturating_sub(1);
-                    counts.moved += u64::from(was != row.index.number());
+                    counts.moved += u64::from(old_index != row.index.number());
                 }
                 None if extension::annotation(&say.body).is_some() => {}
                 None => counts.withheld = counts.withheld.saturating_sub(deleted as u64),
@@ -138,8 +141,10 @@ fn save_texts(connection: &Connection, kept: u64, decided: u64) -> Result<usize>
 
 /// Returns as many displaced lines as fit one message, after a Lamport time and session.
 pub(super) fn page(connection: &Connection, after: Option<(u64, Session)>) -> columns::Result<Vec<Say>> {
-    let (lamport, session) =
-        after.map_or((-1, Uuid::nil()), |(lamport, session)| (lamport.cast_signed(), session.uuid()));
+    let (lamport, session) = match after {
+        Some((lamport, session)) => (lamport.cast_signed(), session.uuid()),
+        None => (-1, Uuid::nil()),
+    };
     let mut statement = connection.prepare_cached(
         "SELECT session, number, line, checksum FROM displaced WHERE (lamport, session) > (?, ?)
          ORDER BY lamport, session",

@@ -31,9 +31,12 @@ impl Footing {
     ///
     /// A file was deleted, moved or replaced. The error names the first one.
     pub(super) fn check(&self) -> Result<(), Lost> {
-        match self.0.iter().find(|(path, opened)| opened.is_none() || FileId::at(path).ok() != *opened) {
-            Some((path, _)) => Err(Lost(path.clone())),
-            None => Ok(()),
+        for (path, opened) in self.0.iter() {
+            let is_in_place = opened.is_some() && FileId::at(path).ok() == *opened;
+            if !is_in_place {
+                return Err(Lost(path.clone()));
+            }
         }
+        Ok(())
     }
 }

@@ -74,16 +74,16 @@ impl HighWater {
 
     /// Formats the mark as one line of constant length: the id, the number, and a checksum of both.
     fn line(self) -> String {
-        let said = format!("{} {:020}", self.id, self.commits);
-        let sum = sum(&said);
-        format!("{said} {sum:016x}\n")
+        let fields = format!("{} {:020}", self.id, self.commits);
+        let sum = sum(&fields);
+        format!("{fields} {sum:016x}\n")
     }
 
     fn parse(text: &str) -> Option<Self> {
-        let (said, check) = text.strip_suffix('\n')?.rsplit_once(' ')?;
-        let (id, commits) = said.split_once(' ')?;
+        let (fields, check) = text.strip_suffix('\n')?.rsplit_once(' ')?;
+        let (id, commits) = fields.split_once(' ')?;
         let mark = Self { id: PeerId::new(id.parse().ok()?), commits: commits.parse().ok()? };
-        (u64::from_str_radix(check, 16).ok()? == sum(said)).then_some(mark)
+        (u64::from_str_radix(check, 16).ok()? == sum(fields)).then_some(mark)
     }
 }
 
@@ -107,7 +107,8 @@ impl HighWaterFile {
     pub(super) fn write(&self, commits: u64) -> io::Result<()> {
         let mut state = self.lock();
         state.mark.commits = commits;
-        if !std::mem::replace(&mut state.is_dirty, true) {
+        if !state.is_dirty {
+            state.is_dirty = true;
             self.0.changed.notify_one();
         }
         write_at_start(&state.file, state.mark.line().as_bytes())
@@ -132,14 +133,13 @@ impl HighWaterFile {
         let changed = &self.0.changed;
         loop {
             let woken = changed.wait_while(self.lock(), |state| !state.is_dirty && !state.is_closed);
-            let rested =
-                changed.wait_timeout_while(woken.unwrap_or_else(PoisonError::into_inner), SYNC_DELAY, |state| {
-                    !state.is_closed
-                });
+            let state = woken.unwrap_or_else(PoisonError::into_inner);
+            let rested = changed.wait_timeout_while(state, SYNC_DELAY, |state| !state.is_closed);
             let (mut state, _) = rested.unwrap_or_else(PoisonError::into_inner);
-            if !std::mem::take(&mut state.is_dirty) {
+            if !state.is_dirty {
                 return;
             }
+            state.is_dirty = false;
             let file = state.file.clone();
             drop(state);
             if let Err(error) = sync_content(&file) {
@@ -158,9 +158,9 @@ impl HighWaterFile {
     }
 }
 
-fn sum(said: &str) -> u64 {
+fn sum(fields: &str) -> u64 {
     let mut hasher = FnvHasher::default();
-    hasher.write(said.as_bytes());
+    hasher.write(fields.as_bytes());
     hasher.finish()
 }
 

@@ -18,7 +18,10 @@ use crate::platform::{sync_directory, sync_file};
 ///
 /// The database must not be open yet, because closing a file releases SQLite's locks on it.
 pub(super) fn sync(files: &Files) {
-    let [parent, secret, state, blobs] = ["..", "secret", "state", "files"].map(|name| files.directory.join(name));
+    let parent = files.directory.join("..");
+    let secret = files.directory.join("secret");
+    let state = files.directory.join("state");
+    let blobs = files.directory.join("files");
     let snapshots = fs::read_dir(&state).into_iter().flatten().flatten().map(|entry| entry.path());
     let snapshots = snapshots.filter(|path| path.extension().is_some_and(|found| found == "snapshot"));
     let others =
@@ -27,7 +30,8 @@ pub(super) fn sync(files: &Files) {
     // The holders of locks are waiting for this member. Side by side, the syncs take as long as one.
     thread::scope(|scope| {
         for path in &paths {
-            if thread::Builder::new().spawn_scoped(scope, || sync_or_warn(path)).is_err() {
+            let spawned = thread::Builder::new().spawn_scoped(scope, || sync_or_warn(path));
+            if spawned.is_err() {
                 sync_or_warn(path);
             }
         }

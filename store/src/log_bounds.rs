@@ -68,7 +68,7 @@ impl LogBounds {
                 if given > self.last {
                     return Err(Refusal::Gap { given, last: self.last });
                 }
-                self.rests_on(storable(given)?)?;
+                self.check_not_before_base(storable(given)?)?;
                 self.folded = given;
             }
             Op::Restart { snapshot, kept } => {
@@ -76,7 +76,9 @@ impl LogBounds {
                 if *kept > self.last.min(index) {
                     return Err(Refusal::Gap { given: *kept, last: self.last.min(index) });
                 }
-                self.cuts += u64::from(self.decided > 0);
+                if self.decided > 0 {
+                    self.cuts += 1;
+                }
                 self.base = index;
                 self.folded = index;
                 self.last = index;
@@ -96,7 +98,7 @@ impl LogBounds {
     }
 
     fn cut(&mut self, len: u64) -> Result<(), Refusal> {
-        self.rests_on(len)?;
+        self.check_not_before_base(len)?;
         if self.folded > len {
             self.folded = self.base;
         }
@@ -106,11 +108,13 @@ impl LogBounds {
     }
 
     fn decide(&mut self, decided: u64) {
-        self.cuts += u64::from(decided < self.decided);
+        if decided < self.decided {
+            self.cuts += 1;
+        }
         self.decided = decided;
     }
 
-    fn rests_on(&self, place: u64) -> Result<(), Refusal> {
+    fn check_not_before_base(&self, place: u64) -> Result<(), Refusal> {
         if place < self.base { Err(Refusal::Baseless(self.base)) } else { Ok(()) }
     }
 }

@@ -120,9 +120,13 @@ fn authors(connection: &Connection) -> columns::Result<Vec<StoredAuthor>> {
     while let Some(row) = rows.next()?
         && ids.len() < MAX_AUTHORS
     {
-        if row.get::<_, Option<[u8; 16]>>(1)?.is_some_and(|id| ids.insert(id))
-            && let Some(entry) = whole.query([row.get::<_, i64>(0)?])?.next()?
-        {
+        let Some(author) = row.get::<_, Option<[u8; 16]>>(1)? else { continue };
+        let is_new_author = ids.insert(author);
+        if !is_new_author {
+            continue;
+        }
+        let index: i64 = row.get(0)?;
+        if let Some(entry) = whole.query([index])?.next()? {
             let entry = columns::entry(entry)?;
             let is_user = is_by_user(&entry);
             let Some(message) = entry.line else { continue };
@@ -149,7 +153,11 @@ fn skip_to(connection: &mut Connection, time: Timestamp, from: Index) -> columns
     }
     let first = "SELECT idx FROM entries INDEXED BY times WHERE sent_at >= ? AND idx >= ? ORDER BY idx LIMIT 1";
     let first = connection.prepare_cached(first)?.query_row(wanted(), unsigned::first).optional()?;
-    Ok(Index::new(first.map_or(undecided, |first| first.min(undecided))).map_or(from, |first| first.max(from)))
+    let target = first.unwrap_or(undecided).min(undecided);
+    match Index::new(target) {
+        Some(target) => Ok(target.max(from)),
+        None => Ok(from),
+    }
 }
 
 pub(super) fn annotations(
@@ -160,8 +168,9 @@ pub(super) fn annotations(
     for message in messages.into_iter().filter(|message| message.number > 0) {
         if let Some(body) = envelope(connection, MessageId { number: message.number - 1, ..message })?
             && let Some((tag, content)) = extension::annotation(&body)
+            && let Some(annotation) = Annotation::decode(tag, content)
         {
-            found.extend(Annotation::decode(tag, content).map(|annotation| (message, annotation)));
+            found.insert(message, annotation);
         }
     }
     Ok(found)

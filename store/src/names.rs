@@ -12,7 +12,9 @@ const STORED: &str = "SELECT peer, name FROM names";
 pub(super) fn write(connection: &Connection, names: &[(PeerId, Name)]) -> Result<()> {
     connection.prepare_cached("DELETE FROM names")?.execute([])?;
     let mut insert = connection.prepare_cached("INSERT OR REPLACE INTO names VALUES (?, ?)")?;
-    names.iter().try_for_each(|(peer, name)| insert.execute((peer.uuid().as_bytes(), name.as_str())).map(drop))?;
+    for (peer, name) in names {
+        insert.execute((peer.uuid().as_bytes(), name.as_str()))?;
+    }
     let sum = checksum(&select(connection, STORED)?);
     connection.prepare_cached("INSERT OR REPLACE INTO checksums VALUES ('names', x'', ?)")?.execute([sum]).map(drop)
 }
@@ -41,17 +43,22 @@ fn stored_checksum(connection: &Connection) -> Result<Option<i64>> {
 }
 
 fn checksum(names: &[(PeerId, Name)]) -> i64 {
-    names
-        .iter()
-        .fold(Sum::new(), |sum, (peer, name)| sum.bytes(peer.uuid().as_bytes()).bytes(name.as_str().as_bytes()))
-        .finish()
+    let mut sum = Sum::new();
+    for (peer, name) in names {
+        sum = sum.bytes(peer.uuid().as_bytes()).bytes(name.as_str().as_bytes());
+    }
+    sum.finish()
 }
 
 fn select(connection: &Connection, sql: &str) -> Result<Vec<(PeerId, Name)>> {
     let mut statement = connection.prepare(sql)?;
-    let rows = statement.query_map([], |row| {
+    let mut rows = statement.query([])?;
+    let mut names = Vec::new();
+    while let Some(row) = rows.next()? {
         let peer = PeerId::new(Uuid::from_bytes(row.get(0)?));
-        Ok(Name::from_stored(&row.get::<_, String>(1)?).ok().map(|name| (peer, name)))
-    })?;
-    rows.filter_map(Result::transpose).collect()
+        if let Ok(name) = Name::from_stored(&row.get::<_, String>(1)?) {
+            names.push((peer, name));
+        }
+    }
+    Ok(names)
 }

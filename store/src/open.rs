@@ -96,7 +96,8 @@ pub(super) fn open(directory: &Path) -> Result<Unlocked, Unusable> {
         HighWaterFile::open(&files.mark(), HighWater { id: found.identity.id(), commits: database.log.commits })?;
     if recovered.witness.is_none() {
         // From now on a missing mark means damage. That knowledge must outlive the write-ahead log, whose loss it reveals.
-        witness::write(&database.connection, recovered.witness.insert(WitnessRecord::default()))?;
+        let record = recovered.witness.insert(WitnessRecord::default());
+        witness::write(&database.connection, record)?;
         database.checkpoint()?;
     }
     Ok(Unlocked { files, lock, database, mark, found, recovered, charter, level })
@@ -191,9 +192,12 @@ impl Trouble {
                 Unusable::Damaged { what, aside: Aside::Stuck(io::Error::other(NeverUsed)) }
             }
             Self::Damaged(what) => {
-                let moved = quarantine::move_aside(files);
-                let moved = moved.map(|moved| moved.unwrap_or_else(|| files.directory.clone()));
-                Unusable::Damaged { what, aside: moved.map_or_else(Aside::Stuck, Aside::Moved) }
+                let aside = match quarantine::move_aside(files) {
+                    Ok(Some(folder)) => Aside::Moved(folder),
+                    Ok(None) => Aside::Moved(files.directory.clone()),
+                    Err(error) => Aside::Stuck(error),
+                };
+                Unusable::Damaged { what, aside }
             }
             Self::Unusable(why) => why,
         }
@@ -216,48 +220,9 @@ fn load(files: &Files) -> Result<(Database, Found), Trouble> {
     if !schema::use_write_ahead_log(&connection)? {
         return Err(Trouble::Unusable(Unusable::Unsuitable));
     }
-    let mut is_clean = false;
     // The migration commits only after the checks, so that the earlier version can still read what they reject.
-    let (log, displaced, mut durable, (pool, roster), (id, incarnation), key) = schema::migrate(
-        &mut connection,
-        schema::STEPS,
-        |connection| {
-            connection.execute_batch(schema::ADDITIONS)?;
-            if is_new {
-                columns::write_log(connection, &Log::default())?;
-            }
-            let lost_records = check_structure(connection, connection.table_exists(None, "backup")?)?;
-            // A peer that lost its history must not return under its old id, so a new or restored database has a new one.
-            let is_new = is_new || backup::claim(connection, &files.directory)?;
-            if is_new {
-                let new = identity::create(&files.identity()).map_err(unwritable)?;
-                columns::write_identity(connection, new.id(), Incarnation(0))?;
-            }
-            let mut log = columns::log(connection)?;
-            let run = columns::identity(connection)?;
-            let mark_to_check = if is_new { None } else { mark };
-            check_mark(mark_to_check, run.0, log.commits)?;
-            if mark.is_none() {
-                note_missing_mark(connection, &mut log)?;
-            }
-            let durable = load_log(connection, &mut log)?;
-            let key = read_key(files, run.0)?;
-            let kept = (columns::pool(connection)?, columns::roster(connection)?);
-            let displaced = Ledger::open(connection, log.bounds.last)?;
-            if let Some(rows) = lost_records {
-                let folder = salvage::set_aside(files, &rows).map_err(unwritable)?;
-                warn!(moved_to = %folder.display(), "the chat's records are damaged: the log stays, but guests and hooks are gone");
-            }
-            // The incarnation must be on disk before the first hello: if two runs claim this id, peers believe the
-            // later one.
-            let incarnation = lineage::begin_run(connection, run.0, run.1, log.commits)?;
-            is_clean = is_new || vacuum::was_clean(connection, run.1)?;
-            if is_clean {
-                vacuum::note_clean(connection, incarnation)?;
-            }
-            Ok::<_, Trouble>((log, displaced, durable, kept, (run.0, incarnation), key))
-        },
-    )?;
+    let checked = schema::migrate(&mut connection, schema::STEPS, |it| check_and_begin_run(it, files, mark, is_new))?;
+    let Checked { log, displaced, mut durable, pool, roster, id, incarnation, key, is_clean } = checked;
     schema::stop_automatic_checkpoints(&connection)?;
     if !is_clean {
         vacuum::clean(&connection, incarnation);
@@ -267,7 +232,7 @@ fn load(files: &Files) -> Result<(Database, Found), Trouble> {
     database.displaced = displaced;
     let identity = match key {
         Some(key) => key,
-        None => give_key(files, &mut database, &mut durable, (id, incarnation))?,
+        None => give_key(files, &mut database, &mut durable, id, incarnation)?,
     };
     let addresses = addresses(&database.connection, "addresses")?;
     database.connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, false)?;
@@ -276,13 +241,76 @@ fn load(files: &Files) -> Result<(Database, Found), Trouble> {
     Ok((database, Found { identity, incarnation, durable, first, gaps, pool, roster, addresses }))
 }
 
+/// What the transaction that opens the database has read.
+struct Checked {
+    log: Log,
+    displaced: Ledger,
+    durable: Durable<PeerId>,
+    pool: Vec<Say>,
+    roster: Option<Bytes>,
+    id: PeerId,
+    /// The number of the run that begins.
+    incarnation: Incarnation,
+    /// The key of `id`, unless that is a random id of an earlier version.
+    key: Option<Identity>,
+    /// True if the free pages are known to hold no deleted text.
+    is_clean: bool,
+}
+
+/// Checks the content of the database and records the new run, within the caller's transaction.
+fn check_and_begin_run(
+    connection: &Connection,
+    files: &Files,
+    mark: Option<HighWater>,
+    is_new: bool,
+) -> Result<Checked, Trouble> {
+    connection.execute_batch(schema::ADDITIONS)?;
+    if is_new {
+        columns::write_log(connection, &Log::default())?;
+    }
+    let lost_records = check_structure(connection, connection.table_exists(None, "backup")?)?;
+    // A peer that lost its history must not return under its old id, so a new or restored database has a new one.
+    let is_new = is_new || backup::claim(connection, &files.directory)?;
+    if is_new {
+        let new = identity::create(&files.identity()).map_err(unwritable)?;
+        columns::write_identity(connection, new.id(), Incarnation(0))?;
+    }
+    let mut log = columns::log(connection)?;
+    let (id, last_run) = columns::identity(connection)?;
+    let mark_to_check = if is_new { None } else { mark };
+    check_mark(mark_to_check, id, log.commits)?;
+    if mark.is_none() {
+        note_missing_mark(connection, &mut log)?;
+    }
+    let durable = load_log(connection, &mut log)?;
+    let key = read_key(files, id)?;
+    let pool = columns::pool(connection)?;
+    let roster = columns::roster(connection)?;
+    let displaced = Ledger::open(connection, log.bounds.last)?;
+    if let Some(rows) = lost_records {
+        let folder = salvage::set_aside(files, &rows).map_err(unwritable)?;
+        warn!(moved_to = %folder.display(), "the chat's records are damaged: the log stays, but guests and hooks are gone");
+    }
+    // The incarnation must be on disk before the first hello: if two runs claim this id, peers believe the
+    // later one.
+    let incarnation = lineage::begin_run(connection, id, last_run, log.commits)?;
+    let is_clean = is_new || vacuum::was_clean(connection, last_run)?;
+    if is_clean {
+        vacuum::note_clean(connection, incarnation)?;
+    }
+    Ok(Checked { log, displaced, durable, pool, roster, id, incarnation, key, is_clean })
+}
+
 /// Reads the key from which an id follows. Earlier versions had random ids, which have none.
 fn read_key(files: &Files, id: PeerId) -> Result<Option<Identity>, Trouble> {
     if id.uuid().get_version_num() != 8 {
         return Ok(None);
     }
     let unreadable = |error| Trouble::Unusable(Unusable::Disk(format!("its file `identity`: {error}")));
-    identity::read(&files.identity(), id).map_err(unreadable)?.map(Some).map_err(Trouble::Damaged)
+    match identity::read(&files.identity(), id).map_err(unreadable)? {
+        Ok(key) => Ok(Some(key)),
+        Err(what) => Err(Trouble::Damaged(what)),
+    }
 }
 
 fn recovered(Database { connection, displaced, log, .. }: &Database) -> Result<Recovered, Trouble> {
@@ -307,7 +335,8 @@ fn give_key(
     files: &Files,
     database: &mut Database,
     durable: &mut Durable<PeerId>,
-    (former, incarnation): (PeerId, Incarnation),
+    former: PeerId,
+    incarnation: Incarnation,
 ) -> Result<Identity, Trouble> {
     let identity = identity::create(&files.identity()).map_err(unwritable)?;
     let id = identity.id();
@@ -418,7 +447,10 @@ fn addresses(connection: &Connection, rows: &str) -> Result<Vec<(PeerId, Address
     let mut addresses = Vec::new();
     while let Some(row) = rows.next()? {
         let peer = PeerId::new(uuid::Uuid::from_bytes(row.get(0)?));
-        addresses.extend(row.get::<_, String>(1)?.parse().ok().map(|address| (peer, address)));
+        let text: String = row.get(1)?;
+        if let Ok(address) = text.parse() {
+            addresses.push((peer, address));
+        }
     }
     Ok(addresses)
 }

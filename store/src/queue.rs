@@ -73,7 +73,14 @@ struct State {
     abandoned: bool,
 }
 
-pub(super) type Extras = (Vec<Record>, Vec<Chore>, Vec<oneshot::Sender<u64>>);
+/// The writes that go with the next batch, and have no ticket of their own.
+#[derive(Debug, Default)]
+pub(super) struct Extras {
+    pub(super) records: Vec<Record>,
+    pub(super) chores: Vec<Chore>,
+    /// Each caller gets the decided length of the log after the commit.
+    pub(super) callers: Vec<oneshot::Sender<u64>>,
+}
 
 #[derive(Clone, Copy, Debug)]
 struct Outstanding {
@@ -97,16 +104,16 @@ impl Queue {
 
     pub(super) fn put_extras(&self, records: Vec<Record>, chore: Option<Chore>) -> oneshot::Receiver<u64> {
         let (done, written) = oneshot::channel();
-        let (all, chores, waiting) = &mut self.lock().extras;
-        all.extend(records);
-        chores.extend(chore);
-        waiting.push(done);
+        let extras = &mut self.lock().extras;
+        extras.records.extend(records);
+        extras.chores.extend(chore);
+        extras.callers.push(done);
         written
     }
 
     /// Replaces any chore of the same kind that is still waiting, so that they do not pile up before a disk that hangs.
     pub(super) fn put_latest(&self, chore: Chore) {
-        let (_, chores, _) = &mut self.lock().extras;
+        let chores = &mut self.lock().extras.chores;
         chores.retain(|waiting| std::mem::discriminant(waiting) != std::mem::discriminant(&chore));
         chores.push(chore);
     }

@@ -35,14 +35,19 @@ pub(super) struct Answer {
 
 impl Answer {
     /// Adds the line of a row. Returns false if the answer is full.
-    pub(super) fn takes(&mut self, row: Row) -> bool {
-        let Page { lines, more } = &mut self.page;
+    pub(super) fn try_add(&mut self, row: Row) -> bool {
+        let lines = &mut self.page.lines;
         self.bytes += row.weight();
-        *more = lines.len() >= self.limit.min(MAX_ROWS) || !lines.is_empty() && self.bytes > MAX_ANSWER_BYTES;
-        if !*more {
-            lines.extend(row.line.map(|message| Line { index: Some(row.index), message }));
+        let has_enough_lines = lines.len() >= self.limit.min(MAX_ROWS);
+        let is_too_large = !lines.is_empty() && self.bytes > MAX_ANSWER_BYTES;
+        self.page.more = has_enough_lines || is_too_large;
+        if self.page.more {
+            return false;
         }
-        !*more
+        if let Some(message) = row.line {
+            lines.push(Line { index: Some(row.index), message });
+        }
+        true
     }
 }
 
@@ -61,7 +66,7 @@ impl Reader {
         let has_room = |weight| {
             entries += 1;
             bytes = bytes.saturating_add(weight);
-            entries == 1 || entries <= max_entries && bytes <= max_bytes
+            entries == 1 || (entries <= max_entries && bytes <= max_bytes)
         };
         self.damage.note(columns::entries(&self.connection, &sql, after, has_room))
     }
@@ -97,7 +102,8 @@ impl Reader {
         let mut rows = statement.query([i64::try_from(from).unwrap_or(i64::MAX)])?;
         let mut answer = Answer { limit, ..Answer::default() };
         while let Some(row) = rows.next()? {
-            if !answer.takes(columns::entry(row)?) {
+            let is_added = answer.try_add(columns::entry(row)?);
+            if !is_added {
                 break;
             }
         }

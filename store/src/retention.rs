@@ -72,7 +72,8 @@ pub(super) fn review(connection: &mut Connection, keep: Keep) -> columns::Result
         .exists([bounds.base, index].map(Unsigned))?;
     let mut files = files(&connection, 1..=index)?;
     if !files.is_empty() {
-        files = &files - &self::files(&connection, index + 1..=bounds.last)?;
+        let still_needed = self::files(&connection, index + 1..=bounds.last)?;
+        files = &files - &still_needed;
     }
     let edition = archive::edition(&connection, bounds)?;
     Ok((used, Some(Expired { index, has_entries, files, edition, part })))

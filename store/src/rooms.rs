@@ -43,7 +43,9 @@ pub(super) fn page(
     let mut entry = connection.prepare_cached(&format!("SELECT {ENTRY} FROM entries WHERE idx = ?"))?;
     let mut answer = Answer { limit, ..Answer::default() };
     for index in indexes {
-        if !answer.takes(entry.query_row([index], |row| Ok(columns::entry(row)))??) {
+        let row = entry.query_row([index], |row| Ok(columns::entry(row)))??;
+        let is_added = answer.try_add(row);
+        if !is_added {
             break;
         }
     }
@@ -72,7 +74,10 @@ fn nearest(
                 found.insert(index?);
             }
             while found.len() > most {
-                _ = if end == End::First { found.pop_last() } else { found.pop_first() };
+                match end {
+                    End::First => found.pop_last(),
+                    End::Last => found.pop_first(),
+                };
             }
         }
         next = next_label.query_row([label], |row| row.get(0)).optional()?;

@@ -138,7 +138,9 @@ impl Searcher {
     /// Removes the index, so that the next search builds another.
     fn discard(&mut self) {
         self.index = None;
-        let _ = self.footing.check().map(|()| remove(&self.path));
+        if self.footing.check().is_ok() {
+            let _ = remove(&self.path);
+        }
     }
 
     /// Searches once more with a new index if the old one fails.
@@ -268,23 +270,21 @@ fn update(
 fn covered(index: &Connection, peer: PeerId, cuts: u64) -> rusqlite::Result<u64> {
     let row = index
         .query_row("SELECT peer, cuts, upto FROM covered", [], |row| {
-            Ok((
-                row.get::<_, [u8; 16]>(0)?,
-                row.get::<_, i64>(1)?.cast_unsigned(),
-                row.get::<_, i64>(2)?.cast_unsigned(),
-            ))
+            let indexed_peer: [u8; 16] = row.get(0)?;
+            let indexed_edition = row.get::<_, i64>(1)?.cast_unsigned();
+            let upto = row.get::<_, i64>(2)?.cast_unsigned();
+            let is_this_history = indexed_peer == *peer.uuid().as_bytes() && indexed_edition == cuts;
+            Ok(is_this_history.then_some(upto))
         })
         .optional()?;
-    match row {
-        Some((of, then, upto)) if of == *peer.uuid().as_bytes() && then == cuts => Ok(upto),
-        _ => {
-            let transaction = index.unchecked_transaction()?;
-            clear(&transaction)?;
-            cover(&transaction, peer, cuts, 0)?;
-            transaction.commit()?;
-            Ok(0)
-        }
+    if let Some(upto) = row.flatten() {
+        return Ok(upto);
     }
+    let transaction = index.unchecked_transaction()?;
+    clear(&transaction)?;
+    cover(&transaction, peer, cuts, 0)?;
+    transaction.commit()?;
+    Ok(0)
 }
 
 fn update_chunk(
@@ -412,10 +412,11 @@ fn find(index: &Connection, history: &Connection, query: &Query<'_>) -> Result<P
         let mut statement = history.prepare_cached(&format!("SELECT {ENTRY} FROM entries WHERE idx = ?"))?;
         statement.query([place])?.next()?.map_or(Ok(true), |row| query.offer(row, &mut answer))
     };
-    for place in
-        statement.query_map(params![terms.join(" "), query.before], |row| row.get(0)).map_err(Failure::Index)?
-    {
-        if !take(place.map_err(Failure::Index)?).map_err(Failure::History)? {
+    let places = statement.query_map(params![terms.join(" "), query.before], |row| row.get(0));
+    for place in places.map_err(Failure::Index)? {
+        let place = place.map_err(Failure::Index)?;
+        let has_room = take(place).map_err(Failure::History)?;
+        if !has_room {
             break;
         }
     }
@@ -431,9 +432,12 @@ fn scan(history: &Connection, query: &Query<'_>) -> columns::Result<Page> {
     let decided = columns::log(history)?.bounds.decided;
     let mut rows = statement.query(params![query.before, Unsigned(decided)])?;
     let mut answer = Answer { limit: query.limit, ..Answer::default() };
-    while let Some(row) = rows.next()?
-        && query.offer(row, &mut answer)?
-    {}
+    while let Some(row) = rows.next()? {
+        let has_room = query.offer(row, &mut answer)?;
+        if !has_room {
+            break;
+        }
+    }
     answer.page.lines.reverse();
     Ok(answer.page)
 }
@@ -442,7 +446,11 @@ impl Query<'_> {
     /// Adds a row to the answer if it matches. Returns false once the answer is full.
     fn offer(&self, row: &rusqlite::Row<'_>, answer: &mut Answer) -> columns::Result<bool> {
         let row = columns::entry(row)?;
-        Ok(!row.line.as_ref().is_some_and(|message| self.pattern.matches(message)) || answer.takes(row))
+        let is_match = row.line.as_ref().is_some_and(|message| self.pattern.matches(message));
+        if !is_match {
+            return Ok(true);
+        }
+        Ok(answer.try_add(row))
     }
 }
 

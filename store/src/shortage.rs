@@ -61,7 +61,13 @@ impl Shortage {
 
     /// Returns the shortage that caused an error of opening a file or a connection, or of starting a thread.
     pub fn behind(error: &io::Error) -> Option<Self> {
-        platform::lacks_files(error).then_some(Self::Files).or(platform::lacks_threads(error).then_some(Self::Threads))
+        if platform::lacks_files(error) {
+            Some(Self::Files)
+        } else if platform::lacks_threads(error) {
+            Some(Self::Threads)
+        } else {
+            None
+        }
     }
 
     /// Returns the shortage that currently prevents opening a database, if there is one.

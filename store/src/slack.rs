@@ -115,7 +115,8 @@ fn used_slack(page: &[u8]) -> Option<Range<usize>> {
         10 | 13 => 8,
         _ => return None,
     };
-    let start = header_bytes + 2 * number_at(3)?;
+    let row_count = number_at(3)?;
+    let start = header_bytes + 2 * row_count;
     let end = match number_at(5)? {
         0 => 1 << 16,
         end => end,

@@ -109,10 +109,11 @@ impl States {
     pub fn write(&self, position: Position, save: impl FnOnce(&mut dyn Write) -> io::Result<()>) -> io::Result<Draft> {
         let mut draft = self.draft()?;
         let head = overlay::encode(&position).map_err(io::Error::other)?;
-        let mut to = BufWriter::with_capacity(BUFFER_BYTES, Hashing(&draft.file, blake3::Hasher::new()));
+        let hashing = Hashing { file: &draft.file, hasher: blake3::Hasher::new() };
+        let mut to = BufWriter::with_capacity(BUFFER_BYTES, hashing);
         to.write_all(&[MARK, &[head.len() as u8], &head].concat())?;
         save(&mut to)?;
-        let hash = to.into_inner()?.1.finalize();
+        let hash = to.into_inner()?.hasher.finalize();
         draft.write_all(hash.as_bytes())?;
         Ok(draft)
     }
@@ -129,7 +130,11 @@ impl States {
         let path = self.0.join(format!("{:020}-{hash:016x}.snapshot", state.position.index()));
         fs::rename(&draft.path, &path)?;
         sync_directory(&self.0)?;
-        self.paths("snapshot")?.iter().filter(|other| **other != path).try_for_each(fs::remove_file)?;
+        for other in self.paths("snapshot")? {
+            if other != path {
+                fs::remove_file(other)?;
+            }
+        }
         Ok(state)
     }
 
@@ -236,12 +241,15 @@ impl Drop for Draft {
 }
 
 /// A writer that hashes what passes through it.
-struct Hashing<'a>(&'a File, blake3::Hasher);
+struct Hashing<'a> {
+    file: &'a File,
+    hasher: blake3::Hasher,
+}
 
 impl Write for Hashing<'_> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let written = self.0.write(bytes)?;
-        self.1.update(&bytes[..written]);
+        let written = self.file.write(bytes)?;
+        self.hasher.update(&bytes[..written]);
         Ok(written)
     }
 

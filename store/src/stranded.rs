@@ -27,7 +27,9 @@ pub(super) fn search(connection: &Connection, pattern: &Pattern, limit: usize) -
             if pattern.matches(&line.message) {
                 bytes += line.message.text.len();
                 page.more = page.lines.len() >= limit.min(MAX_ROWS) || bytes > MAX_ANSWER_BYTES;
-                page.lines.extend((!page.more).then_some(line));
+                if !page.more {
+                    page.lines.push(line);
+                }
             }
         }
         page.lines.reverse();

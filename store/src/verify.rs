@@ -54,8 +54,9 @@ pub(super) fn entries_after(connection: &Connection, index: u64) -> Result<Optio
     let mut bytes = 0;
     let sql = format!("SELECT {ENTRY} FROM entries WHERE idx > ? ORDER BY idx");
     let entries = columns::entries(connection, &sql, after, |weight| {
+        let has_room = bytes < STEP_BYTES;
         bytes += weight;
-        bytes - weight < STEP_BYTES
+        has_room
     })?;
     if entries.is_empty() {
         return Err(Unread::Damaged(format!("entry {} is lost", after + 1)));

@@ -26,13 +26,18 @@ pub(super) struct Worker<T> {
 }
 
 impl<T: Send + 'static> Worker<T> {
-    /// Starts the thread, which owns the state `asked`. Once `ending` is set, it answers no more requests. The thread
+    /// Starts the thread, which owns the state `state`. Once `ending` is set, it answers no more requests. The thread
     /// drops `open` after it has closed that state.
-    pub(super) fn start(name: &str, mut asked: T, ending: Arc<AtomicBool>, open: Sender<()>) -> io::Result<Self> {
+    pub(super) fn start(name: &str, mut state: T, ending: Arc<AtomicBool>, open: Sender<()>) -> io::Result<Self> {
         let (jobs, waiting) = sync_channel::<Job<T>>(MAX_WAITING);
         let answer = move || {
-            waiting.iter().take_while(|_| !ending.load(Ordering::Relaxed)).for_each(|job| job(&mut asked));
-            drop(asked);
+            for job in &waiting {
+                if ending.load(Ordering::Relaxed) {
+                    break;
+                }
+                job(&mut state);
+            }
+            drop(state);
             drop(open);
         };
         thread::Builder::new().name(name.into()).spawn(answer)?;
@@ -46,11 +51,11 @@ impl<T: Send + 'static> Worker<T> {
         Q: FnOnce(&mut T) -> Result<R, HistoryError> + Send + 'static,
     {
         let (reply, answer) = oneshot::channel();
-        let job: Job<T> = Box::new(move |asked| {
+        let job: Job<T> = Box::new(move |state| {
             // If the caller has gone, nobody needs the answer.
             if !reply.is_canceled() {
                 // A fault in one read must not end the thread, on which catch-up and the state machine depend.
-                let answer = catch_unwind(AssertUnwindSafe(|| question(asked)));
+                let answer = catch_unwind(AssertUnwindSafe(|| question(state)));
                 let fault = |_| Err(HistoryError::Disk("a read ended by an internal fault".into()));
                 let _ = reply.send(answer.unwrap_or_else(fault));
             }

@@ -15,7 +15,7 @@ use super::damage::Damage;
 use super::event::Event;
 use super::footing::Footing;
 use super::high_water::HighWaterFile;
-use super::queue::Queue;
+use super::queue::{Extras, Queue};
 use super::schema::WAL_BYTES;
 use super::scrub::{Scrubbing, Target};
 use crate::lock::DirectoryLock;
@@ -77,7 +77,11 @@ impl Writer {
             self.run();
             drop(ended);
         };
-        thread::Builder::new().name("store-write".into()).spawn(run).map(drop).inspect_err(|_| mark.close())
+        let spawned = thread::Builder::new().name("store-write".into()).spawn(run);
+        if spawned.is_err() {
+            mark.close();
+        }
+        spawned.map(drop)
     }
 
     /// Writes until the queue is closed and empty.
@@ -89,21 +93,26 @@ impl Writer {
             let Some(last) = batches.last().map(|batch| batch.ticket) else { continue };
             let began = Instant::now();
             self.database.names = self.queue.take_names();
-            let waiting;
-            (self.database.records, self.database.chores, waiting) = self.queue.take_extras();
+            let Extras { records, chores, callers } = self.queue.take_extras();
+            self.database.records = records;
+            self.database.chores = chores;
             scrubbing.schedule(&self.database, began);
             let tried = self.attempt(&batches);
-            if !self.persist(&batches, tried) {
+            let is_written = self.retry_until_written(&batches, tried);
+            if !is_written {
                 break;
             }
-            waiting.into_iter().for_each(|caller| _ = caller.send(self.database.log.bounds.decided));
-            self.queue.note_displaced(self.database.log.bounds.decided, self.database.displaced.counts);
+            let decided = self.database.log.bounds.decided;
+            for caller in callers {
+                let _ = caller.send(decided);
+            }
+            self.queue.note_displaced(decided, self.database.displaced.counts);
             self.queue.done(batches.len(), began.elapsed());
             self.tell(Event::Written { ticket: last });
             // The checkpoint comes after the answer, so nobody waits for it. If its failure went unreported, the
             // write-ahead log would grow without end on a disk that seems to work.
             if let Err(error) = self.checkpoint(&mut is_held)
-                && !self.persist(&[], Err(error))
+                && !self.retry_until_written(&[], Err(error))
             {
                 break;
             }
@@ -146,7 +155,7 @@ impl Writer {
                 self.queue.note_checkpoint();
             }
             if let Err(error) = scrubbing.step(self.target(), now)
-                && !self.persist(&[], Err(error))
+                && !self.retry_until_written(&[], Err(error))
             {
                 return None;
             }
@@ -161,7 +170,7 @@ impl Writer {
     /// Takes the outcome of a first attempt to write the batches, or of a checkpoint if there are none. Reports a
     /// failure, and tries again as often as necessary. Returns false if the store was closed before an attempt
     /// succeeded.
-    fn persist(&mut self, batches: &[Batch], mut tried: rusqlite::Result<()>) -> bool {
+    fn retry_until_written(&mut self, batches: &[Batch], mut tried: rusqlite::Result<()>) -> bool {
         let mut wait = FIRST_RETRY;
         let mut told = None;
         let mut may_have_gaps = false;
@@ -218,7 +227,8 @@ impl Writer {
         self.limit_pages()?;
         let began = Instant::now();
         self.queue.note_begun(began);
-        if self.database.commit(batches)? {
+        let is_synced = self.database.commit(batches)?;
+        if is_synced {
             self.queue.note_synced(began.elapsed(), self.database.log.commits);
             // The mark is only a second witness, and may be behind.
             if let Err(error) = self.mark.write(self.database.log.commits) {

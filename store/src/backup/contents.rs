@@ -72,9 +72,14 @@ impl Contents {
 }
 
 fn files(backup: &Connection, last: u64, pool: &[Say], chat: &Chat) -> columns::Result<Vec<Attachment>> {
-    let unconfirmed = pool.iter().filter_map(|say| attachments::decode(&say.body));
-    let all =
-        attachments::stranded(backup)?.into_iter().chain(attachments::in_log(backup, 1..=last)?).chain(unconfirmed);
-    let files: BTreeMap<_, _> = all.filter(|file| !chat.is_withdrawn(file.id)).map(|file| (file.id, file)).collect();
+    let mut all = attachments::stranded(backup)?;
+    all.extend(attachments::in_log(backup, 1..=last)?);
+    all.extend(pool.iter().filter_map(|say| attachments::decode(&say.body)));
+    let mut files = BTreeMap::new();
+    for file in all {
+        if !chat.is_withdrawn(file.id) {
+            files.insert(file.id, file);
+        }
+    }
     Ok(files.into_values().collect())
 }

@@ -112,7 +112,10 @@ impl FileFolder {
         let _ = fs::remove_file(&partial);
         let mut file = private_file().write(true).create_new(true).open(&partial)?;
         let written = file.write_all(bytes).and_then(|()| sync_file(&file)).and_then(|()| fs::rename(&partial, path));
-        written.inspect_err(|_| _ = fs::remove_file(&partial))
+        if written.is_err() {
+            let _ = fs::remove_file(&partial);
+        }
+        written
     }
 
     fn path(&self, id: FileId, suffix: &str) -> PathBuf {

@@ -134,11 +134,14 @@ impl Restore {
     }
 
     fn clear(&self) -> io::Result<()> {
-        [fs::remove_file(self.staged()), fs::remove_dir_all(self.shared())]
-            .into_iter()
-            .filter_map(Result::err)
-            .find(|error| error.kind() != io::ErrorKind::NotFound)
-            .map_or(Ok(()), Err)
+        let removals = [fs::remove_file(self.staged()), fs::remove_dir_all(self.shared())];
+        for removal in removals {
+            match removal {
+                Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
+                _ => {}
+            }
+        }
+        Ok(())
     }
 
     fn shared(&self) -> PathBuf {
@@ -192,7 +195,8 @@ fn check_unused(files: &Files) -> Result<(), RestoreError> {
 
 /// Returns true if a restore of this directory was killed.
 pub(crate) fn is_unfinished(files: &Files) -> bool {
-    files.directory.join(STAGED).exists() && !files.mark().exists() || is_placeholder(&files.history())
+    let has_only_staged = files.directory.join(STAGED).exists() && !files.mark().exists();
+    has_only_staged || is_placeholder(&files.history())
 }
 
 fn is_placeholder(path: &Path) -> bool {

@@ -25,9 +25,10 @@ pub(super) fn latest(connection: &Connection) -> columns::Result<Voters> {
             return Ok(Voters { ids: config.voters.clone(), since: row.index.number() });
         }
     }
-    Ok(snapshot
-        .map(|snapshot| Voters { ids: snapshot.config.voters, since: snapshot.config_index })
-        .unwrap_or_default())
+    match snapshot {
+        Some(snapshot) => Ok(Voters { ids: snapshot.config.voters, since: snapshot.config_index }),
+        None => Ok(Voters::default()),
+    }
 }
 
 /// Returns the last index that is known to be confirmed.
@@ -42,5 +43,9 @@ pub(super) fn confirmed(connection: &Connection) -> columns::Result<u64> {
     let voters = latest(connection)?;
     // A change of voters needs the consent of the earlier ones, unless it is the first entry.
     let is_in_force = voters.since <= decided.max(1);
-    Ok(if is_in_force && voters.ids == [columns::identity(connection)?.0] { last } else { decided })
+    if !is_in_force {
+        return Ok(decided);
+    }
+    let (own_id, _) = columns::identity(connection)?;
+    Ok(if voters.ids == [own_id] { last } else { decided })
 }
