@@ -1,11 +1,15 @@
-//! The rows of `entries` up to the base of the log, which are kept only for people to read.
+//! Keeps old messages readable after the replicated log has stopped covering them.
 //!
-//! When a member gets a snapshot in place of entries, its log begins anew there. The entries that it had before stay
-//! where they are, so `history`, searches and backups still have them. They have checksums like all rows. But no peer's
-//! log and no state machine is served from them, so they may have [`Gaps`], which the table `archive` records.
+//! Suppose that a member has the entries 1 to 100, and is then off for a month. The others have deleted what it missed,
+//! so they send it a snapshot at 500. Its log now begins after that index, which is the log's *base*. If the store
+//! dropped the earlier rows, the member's own messages would vanish from `history`, searches and backups.
 //!
-//! Other members fill those gaps with [pages](ArchivePage). The rows of a page and the smaller gap are written in one
-//! transaction, so a crash leaves either both or neither.
+//! So the rows of `entries` up to the base stay where they are, as the *archive*. They have checksums like all rows.
+//! But no peer's log and no state machine is served from them, so they may have [`Gaps`], here 101 to 500. The table
+//! `archive` records those. To derive them from the missing rows, a start would have to look at every row.
+//!
+//! Other members fill the gaps with [pages](ArchivePage) of messages. The rows of a page and the smaller gap are
+//! written in one transaction, so a crash leaves either both or neither.
 
 use std::ops::Range;
 
@@ -29,6 +33,7 @@ pub(super) fn gaps(connection: &Connection) -> columns::Result<Gaps> {
     }
     let mut statement = connection.prepare_cached("SELECT gaps, checksum FROM archive WHERE base = ?")?;
     let row = statement.query_row([Unsigned(base)], |row| Ok((row.get::<_, Vec<u8>>(0)?, row.get(1)?)));
+    // Without a row for this base, nothing is known to be there, so everything up to the base counts as one gap.
     let Some((bytes, sum)) = row.optional()? else { return Ok(Gaps::through(base)) };
     Sum::new().bytes(&bytes).check(sum, || "the list of gaps in the history".into())?;
     overlay::decode(&bytes).map_err(|_| Unread::Damaged("its list of gaps in the history is not valid".into()))
@@ -62,6 +67,7 @@ pub(super) fn fill(
     }
     gaps.remove(page.indexes());
     if let (Some((newest, _)), Some((oldest, _))) = (page.lines().first(), page.lines().last()) {
+        // The count changes the edition, so that the next search indexes these older messages too.
         let count = "INSERT INTO backfill VALUES (1, 1) ON CONFLICT DO UPDATE SET pages = pages + 1";
         connection.prepare_cached(count)?.execute([])?;
         // A merge, or an earlier version's snapshot, may have left copies of these messages outside the history.
@@ -70,19 +76,22 @@ pub(super) fn fill(
     Ok(())
 }
 
-/// Returns a number that rises whenever the decided rows change in any way but at their two ends: by a cut, or by a page.
+/// Returns a number that rises whenever the decided rows change in any way but at their two ends: when decided entries
+/// are cut from the log, or when a page fills a gap.
 ///
-/// The search index only grows at its end, so it is good for one edition. So is a deletion, which must take the rows out
-/// of that index first.
+/// The search index only grows at its end, so it is valid for one edition. So is a planned deletion, which must take
+/// the rows out of that index first.
 pub(super) fn edition(connection: &Connection, bounds: LogBounds) -> rusqlite::Result<u64> {
     let mut pages = connection.prepare_cached("SELECT coalesce(max(pages), 0) FROM backfill")?;
     Ok(bounds.cuts + pages.query_row([], unsigned::first)?)
 }
 
-/// Reads the newest page within some decided indexes, from the archive or the log. Returns `None` if the last is missing.
+/// Reads the newest page within some decided indexes, from the archive or the log. Returns `None` if the last is
+/// missing.
 pub(super) fn read_page(connection: &mut Connection, wanted: Range<u64>) -> columns::Result<Option<ArchivePage>> {
     let connection = connection.transaction()?;
     let mut lacking = gaps(&connection)?;
+    // This disk cannot supply what lies beyond the end of its log either.
     lacking.insert(columns::log(&connection)?.bounds.last + 1..u64::MAX);
     let Some(mut draft) = PageDraft::begin(wanted, &lacking) else { return Ok(None) };
 

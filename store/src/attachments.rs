@@ -1,4 +1,8 @@
-//! The files that stored messages bring.
+//! Finds out which shared files the stored messages refer to.
+//!
+//! When Ana posts `plan.pdf`, the bytes go into a folder, and the database only gets an *annotation*: an entry beside
+//! her message that describes the file. A backup needs those descriptions to know which files to save, and `--keep` to
+//! know which files no remaining message needs.
 
 use std::ops::RangeInclusive;
 
@@ -17,7 +21,7 @@ pub(super) fn decode(body: &[u8]) -> Option<Attachment> {
     Annotation::decode(tag, content)?.file
 }
 
-/// Returns the files of a part of the archive and the log.
+/// Returns the files that the entries in a range of indexes describe. An annotation is a `line` without a `session`.
 pub(super) fn in_log(connection: &Connection, part: RangeInclusive<u64>) -> columns::Result<Vec<Attachment>> {
     let sql = format!("SELECT {ENTRY} FROM entries WHERE session IS NULL AND kind = 'line' AND idx BETWEEN ? AND ?");
     let mut statement = connection.prepare_cached(&sql)?;
@@ -31,9 +35,11 @@ pub(super) fn in_log(connection: &Connection, part: RangeInclusive<u64>) -> colu
     Ok(files)
 }
 
-/// Returns the files of the stranded messages. The backups of earlier versions lack some of these tables.
+/// Returns the files of messages that are on this disk but no longer in its history, as can happen after a merge. A
+/// backup holds such messages, and would otherwise leave out what may be the last copy of their files.
 pub(super) fn stranded(connection: &Connection) -> columns::Result<Vec<Attachment>> {
     let mut files = Vec::new();
+    // The backups of earlier versions lack some of these tables.
     if connection.table_exists(None, "displaced")? {
         let mut statement =
             connection.prepare("SELECT session, number, line, checksum FROM displaced WHERE kind = 'annotation'")?;

@@ -1,7 +1,15 @@
-//! The thread that looks for damage while the store is in use, so that a restart is not the first to find it.
+//! Looks for damage in the background while the store is in use.
 //!
-//! Each pass has a fresh connection, whose cache hides nothing, and reads in short transactions, which let the write-ahead
-//! log be reused. The key and the mark are also in memory, so they are simply written again.
+//! Suppose that a bit flips in an old entry. Nothing reads that entry, so the member would seem healthy until the day
+//! on which its copy is needed. A thread therefore reads the whole database from time to time, and checks every
+//! checksum. `folkmoot doctor` can also ask for such a *pass*, and then waits for it.
+//!
+//! Each pass has a fresh connection, whose cache hides nothing. It reads in short transactions, because a long one
+//! would keep SQLite from reusing its write-ahead log. Between them it pauses, unless somebody is waiting.
+//!
+//! Damage in the database is only recorded. The member decides when to give up the store, because the quorum may still
+//! need its vote. The content of the files `identity` (the key) and `mark` (the count of synced commits) is also in
+//! memory, so those are simply written again.
 
 use std::fs::File;
 use std::path::PathBuf;
@@ -32,7 +40,8 @@ const MAX_INTERVAL: Duration = Duration::from_secs(24 * 3600);
 /// Within those bounds, the pause after a pass is this many times its work.
 const REST_PER_WORK: u32 = 10_000;
 
-/// The same for the pause after each step of a pass that nobody has asked for, and before one that somebody has.
+/// The pause after each step of a scheduled pass is this many times the step's work. The same ratio limits how soon a
+/// request can repeat a long pass.
 const BREAK_PER_WORK: u32 = 50;
 
 /// The work up to which a pass may be repeated on request without a break.
@@ -63,9 +72,11 @@ pub(super) struct Audits {
     shared: Arc<Mutex<Shared>>,
 }
 
+/// What the thread shares with its handle.
 #[derive(Default)]
 struct Shared {
     report: AuditReport,
+    /// Ends the query that is running, so that closing the store need not wait for it.
     interrupt: Option<InterruptHandle>,
 }
 
@@ -74,13 +85,16 @@ pub(super) struct Subject {
     pub(super) files: Files,
     /// The database's file. Closing it would release SQLite's locks, so the writer keeps it open until its own end.
     pub(super) history: Arc<File>,
+    /// Shows whether the paths still lead to the files that the store has opened.
     pub(super) footing: Footing,
     pub(super) identity: Identity,
     pub(super) mark: HighWaterFile,
     pub(super) damage: Damage,
+    /// True once the store is closing.
     pub(super) ending: Arc<AtomicBool>,
 }
 
+/// The state of the thread.
 struct Auditor {
     subject: Subject,
     requests: Receiver<oneshot::Sender<()>>,
@@ -107,6 +121,7 @@ impl Audits {
     /// Asks for a pass. The channel closes when the report is up to date.
     pub(super) fn request(&self) -> oneshot::Receiver<()> {
         let (caller, done) = oneshot::channel();
+        // If too many requests wait, this one is dropped, and its channel closes at once.
         let _ = self.requests.try_send(caller);
         done
     }
@@ -150,6 +165,7 @@ impl Auditor {
         }
     }
 
+    /// Updates the report's lists of folders with damaged data.
     fn list_folders(&self) {
         let lost_facts = quarantine::list(&self.subject.files, quarantine::FACTS);
         let quarantined = quarantine::stores(&self.subject.files);
@@ -158,6 +174,7 @@ impl Auditor {
         report.quarantined = quarantined;
     }
 
+    /// Makes a pass, and reports what kept it from finishing. The same obstacle is logged only once in a row.
     fn pass(&mut self) {
         self.work = Duration::ZERO;
         let obstacle = match self.try_pass() {
@@ -216,6 +233,7 @@ impl Auditor {
             return Err(Unread::Damaged("history.db is empty".into()));
         }
         if self.caller.is_none() {
+            // The system's cache could hide damage on the disk itself.
             platform::drop_from_cache(&self.subject.history);
         }
         let mut connection = schema::connect_to_read(&self.subject.files.history())?;
@@ -247,6 +265,7 @@ impl Auditor {
         let took = began.elapsed();
         self.work += took;
         if self.caller.is_none() {
+            // A request ends the pause, and the rest of the pass then runs at full speed.
             let pause = (took * BREAK_PER_WORK).min(MIN_INTERVAL);
             self.caller = self.requests.recv_timeout(pause).ok();
         }

@@ -1,7 +1,15 @@
-//! Backups: the decided entries and the unconfirmed chat of a data directory, as of one moment, in a database of their own.
+//! Copies the history of a data directory into a single file, from which a group can be founded again.
 //!
-//! A backup has no identity and no votes, because a voter must never go back in time. Opened as the `history.db` of
-//! a new directory, it becomes a new member, and the first one of a new group.
+//! Copying the files of a running member is not safe: they change meanwhile, and the copy would be the same voter at an
+//! earlier time, which has forgotten its later promises. So a backup is a new SQLite database, filled from one read
+//! transaction. It has the decided entries and the unconfirmed chat, but no identity and no votes.
+//!
+//! 1. [`write()`] fills a temporary file, and checks every entry on the way. The file gets its name only when it is
+//!    whole.
+//! 2. [`check()`] verifies such a file later, without changing it.
+//! 3. A restore makes it the `history.db` of an empty directory. The member that starts there gets a new identity, and
+//!    is the first one of a new group. If it passed for the original group, a trial restore could replace the live
+//!    history.
 
 mod check;
 mod contents;
@@ -63,8 +71,8 @@ pub fn decided(directory: &Path) -> Result<u64, BackupError> {
     reading(directory, voters::confirmed)
 }
 
-/// Returns the last index that a data directory has stored. The mark of [`decided`] entries is written lazily, so after a
-/// crash the entries beyond it may have been confirmed too.
+/// Returns the last index that a data directory has stored. The mark of [`decided`] entries is written lazily, so after
+/// a crash the entries beyond it may have been confirmed too.
 ///
 /// # Errors
 ///
@@ -83,8 +91,8 @@ pub fn write(directory: &Path, path: &Path, progress: impl FnMut(u64, u64)) -> R
     write_vouched(directory, path, None, progress)
 }
 
-/// Like [`write()`], and labels the backup as current if it reaches `vouched`: a read index that a quorum has given since
-/// the backup was requested.
+/// Like [`write()`], and labels the backup as current if it reaches `vouched`: a read index that a quorum has given
+/// since the backup was requested.
 #[doc(hidden)]
 pub fn write_vouched(
     directory: &Path,
@@ -120,6 +128,7 @@ pub fn fill(
             let has_all_facts = facts::copy(directory, source, target)?;
             // The member may have been stopped, or may be slower than this, before it has erased what is retracted.
             if charter::level(target)? >= Level::FOUR {
+                // Only level 4 of the group's rules allows erasing.
                 has_erased = erasure::erase_at_once(target, facts::chat(target)?.eraser())?;
             }
             verify::beside_entries(target)?;
@@ -128,6 +137,7 @@ pub fn fill(
             Ok(last)
         })?;
         if has_erased {
+            // SQLite leaves old copies of rows in the unused parts of pages, and this rewrites them all.
             target.execute_batch("VACUUM")?;
         }
         Ok(last)
@@ -175,6 +185,7 @@ pub fn partial(path: &Path) -> PathBuf {
 ///
 /// The path is taken or cannot be written, or `fill` fails. No file is left behind.
 pub fn create<T, E: From<BackupError>>(path: &Path, fill: impl FnOnce(&File, &Path) -> Result<T, E>) -> Result<T, E> {
+    // Two backups to one path must not overwrite each other.
     if path.symlink_metadata().is_ok() {
         return Err(BackupError::Exists(path.into()).into());
     }
@@ -201,7 +212,8 @@ pub fn create<T, E: From<BackupError>>(path: &Path, fill: impl FnOnce(&File, &Pa
     written
 }
 
-/// Returns true if a database is a backup, and turns it into an ordinary one that only lacks an identity.
+/// Returns true if a database is a backup, and turns it into an ordinary one that only lacks an identity. The
+/// application's state moves from the backup into its own file in `directory`.
 pub(super) fn claim(connection: &Connection, directory: &Path) -> columns::Result<bool> {
     if connection.table_exists(None, "backup_state")? {
         let states = States::of(directory);
@@ -229,10 +241,12 @@ pub(super) fn claim(connection: &Connection, directory: &Path) -> columns::Resul
     Ok(is_backup)
 }
 
-/// Replaces the charter or the origin, so that the restored group and the original refuse each other.
+/// Gives the group a new identity, so that the restored group and the original refuse each other. A group with fixed
+/// voters is identified by its charter, and any other by its origin.
 fn found_new_group(backup: &Connection) -> columns::Result<()> {
     let hash = last_hash(backup)?;
     if let Some(original) = charter::read(backup)?.filter(Charter::is_sealed) {
+        // This follows from the backup alone, so hosts that each restore it still form one group.
         charter::write(backup, &original.restored(label::taken_at(backup)?, hash))?;
     } else {
         let original = origin::read(backup)?.unwrap_or_default();
@@ -241,6 +255,7 @@ fn found_new_group(backup: &Connection) -> columns::Result<()> {
     Ok(())
 }
 
+/// Returns the running hash of the whole log, which is computed from the latest snapshot on.
 fn last_hash(backup: &Connection) -> columns::Result<RunningHash> {
     let snapshot = columns::snapshots(backup, columns::log(backup)?.regime)?.pop();
     let folded = snapshot.as_ref().map_or(0, |snapshot| snapshot.index);
@@ -262,6 +277,7 @@ fn reading<T>(directory: &Path, read: impl FnOnce(&Connection) -> columns::Resul
     read(&snapshot).map_err(|error| failed(&error))
 }
 
+/// Copies the decided part of the log and the tables that belong to it, and returns its last index.
 fn copy(source: &Connection, target: &Connection, mut progress: impl FnMut(u64, u64)) -> columns::Result<u64> {
     let Log { bounds: LogBounds { base, .. }, regime, accepted, .. } = columns::log(source)?;
     let mut decided = voters::confirmed(source)?;
@@ -290,7 +306,8 @@ fn copy(source: &Connection, target: &Connection, mut progress: impl FnMut(u64, 
         last += entries.len();
         progress(last - base, decided - base);
     }
-    // A restored member whose clock is behind outbids the backup's fencing tokens only if it knows their stamp.
+    // A fencing token is a ballot, whose high bits may hold a time stamp. A restored member whose clock is behind
+    // issues higher tokens than the backup's only if it knows that stamp. No other promise is kept.
     let promised = accepted.filter(|ballot| ballot.regime != ballot.regime.unstamped());
     columns::write_log(
         target,
@@ -317,6 +334,7 @@ fn copy(source: &Connection, target: &Connection, mut progress: impl FnMut(u64, 
     Ok(decided)
 }
 
+/// Copies the rows up to the log's base, which people still read although the log no longer has them.
 fn copy_archive(source: &Connection, target: &Connection, base: u64) -> columns::Result<()> {
     let mut insert = Insert::new(target)?;
     let mut copied = 0;
@@ -342,8 +360,8 @@ fn copy_state(mut state: StateFile, source: &Connection, target: &Connection) ->
     Ok(())
 }
 
-/// Copies the snapshots between the first and the last. `--keep` cuts the log only at a snapshot, so without them its first
-/// cut after a restore would take almost everything. A damaged one is not worth failing the backup for.
+/// Copies the snapshots between the first and the last. `--keep` cuts the log only at a snapshot, so without them its
+/// first cut after a restore would take almost everything. A damaged one is not worth failing the backup for.
 fn copy_middle_snapshots(source: &Connection, target: &Connection) -> columns::Result<()> {
     let mut middle = source.prepare(
         "SELECT idx FROM snapshot WHERE idx > (SELECT min(idx) FROM snapshot) AND idx < (SELECT max(idx) FROM snapshot)",
@@ -357,7 +375,8 @@ fn copy_middle_snapshots(source: &Connection, target: &Connection) -> columns::R
     Ok(())
 }
 
-/// Fails if the log no longer has all entries of the group's state machine.
+/// Fails if the log no longer has all entries of the group's state machine. Without a saved state, such a backup would
+/// claim the latest index, but a group that is restored from it would never become ready.
 fn check_needs_no_state(source: &Connection) -> columns::Result<()> {
     let log = columns::log(source)?;
     let snapshots = columns::snapshots(source, log.regime)?;
@@ -368,6 +387,7 @@ fn check_needs_no_state(source: &Connection) -> columns::Result<()> {
     Ok(())
 }
 
+/// Wraps an error of a file, so that it can end a transaction like one of SQLite's.
 fn as_sql(error: io::Error) -> rusqlite::Error {
     rusqlite::Error::SqliteFailure(rusqlite::ffi::Error::new(rusqlite::ffi::SQLITE_IOERR), Some(error.to_string()))
 }

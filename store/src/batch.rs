@@ -1,4 +1,11 @@
-//! Batches of changes for the disk (pure).
+//! Describes a set of changes that must reach the disk together. This module does no I/O.
+//!
+//! Suppose that a voter replaces the end of its log by a new leader's entries. If a crash kept the truncation and lost
+//! the new entries, the log would be in a state that the voter was never in. So both go into one [`Batch`], which the
+//! store writes as a whole or not at all.
+//!
+//! The caller numbers the batch with a *ticket*, and tells the leader only when the store has answered with that
+//! ticket. Such a batch *promises* something, and needs a sync. Others, such as a new list of addresses, need none.
 
 use bytes::Bytes;
 use chat::ArchivePage;
@@ -18,9 +25,9 @@ const SESSION_BYTES: usize = 40;
 /// Changes that become durable together or not at all.
 ///
 /// The writer applies them in the order of the fields. Some batches promise nothing to other members: the decided
-/// length, a snapshot, the archive, the pool, the roster and addresses. The writer does not wait for the disk with these. They
-/// survive the end of the process at once. They survive a loss of power as soon as a later batch with a promise has its
-/// answer.
+/// length, a snapshot, the archive, the pool, the roster and addresses. The writer does not wait for the disk with
+/// these. They survive the end of the process at once. They survive a loss of power as soon as a later batch with a
+/// promise has its answer.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Batch {
     /// The number that [`Event::Written`](crate::Event::Written) returns. It never falls from one batch to the next; a
@@ -103,6 +110,7 @@ impl Batch {
     /// Returns true if the batch promises something to other members. It must then be on disk before its ticket is
     /// answered.
     pub(super) fn promises(&self) -> bool {
+        // No peer relies on these two. If a crash loses them, the member learns or computes them again.
         self.ops.iter().any(|op| !matches!(op, Op::Decided(_) | Op::Snapshot(_)))
     }
 }

@@ -1,4 +1,11 @@
-//! The charter of a group with fixed voters, and the level of any. Storing either raises the version of the tables.
+//! Stores the charter of a group, and keeps earlier releases away from data that they would misread.
+//!
+//! The *charter* lists the founders of a group with fixed voters, and identifies that group. The *level* is the version
+//! of the rules by which any group reads its log. Suppose that a group rises to level 4, and somebody then starts an
+//! older release on one of its directories. That release would replay the log by the wrong rules.
+//!
+//! Every release refuses a database whose schema version it does not know. So storing a charter or a level raises that
+//! version, even where no table changes.
 
 use group::service::{Charter, Level};
 use rusqlite::{Connection, params};
@@ -6,6 +13,7 @@ use rusqlite::{Connection, params};
 use super::columns::{self, Sum, Unread};
 use super::schema::{self, CHARTERED, LEVEL_2, LEVEL_3, LEVEL_4, UNCHARTERED_LEVEL_4};
 
+/// Stores the charter. The first one also creates its table, and raises the schema version.
 pub(super) fn write(connection: &Connection, charter: &Charter) -> rusqlite::Result<()> {
     if !schema::is_chartered(connection)? {
         connection.execute_batch(CHARTERED.1)?;
@@ -16,6 +24,8 @@ pub(super) fn write(connection: &Connection, charter: &Charter) -> rusqlite::Res
     connection.execute("INSERT OR REPLACE INTO charter VALUES (1, ?, ?)", params![bytes, sum]).map(drop)
 }
 
+/// Returns the charter, or `None` in a group without fixed voters. The schema version and the table must agree, or a
+/// store that has lost one of them would pass for one that never had a charter.
 pub(super) fn read(connection: &Connection) -> columns::Result<Option<Charter>> {
     if !schema::is_chartered(connection)? {
         if connection.table_exists(None, "charter")? {
@@ -45,12 +55,14 @@ pub(super) fn raise_level(connection: &Connection, level: Level) -> rusqlite::Re
         Level::THREE => LEVEL_3,
         _ => LEVEL_4,
     };
+    // The version never falls, even if the entry that raised it is cut from the log.
     if schema::version(connection)? < version {
         connection.pragma_update(None, "user_version", version)?;
     }
     Ok(())
 }
 
+/// Returns the highest level that the store has held, which its schema version shows.
 pub(super) fn level(connection: &Connection) -> rusqlite::Result<Level> {
     Ok(match schema::version(connection)? {
         ..LEVEL_2 => Level::ONE,

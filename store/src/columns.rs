@@ -1,8 +1,13 @@
-//! Values as columns of the tables, each row with a checksum, so that no damaged bit comes back as a member's words.
+//! Reads and writes the rows of the main tables, each with a checksum.
 //!
-//! SQLite checks the structure of its pages, not their content. The checksum is FNV-1a over every column of the row,
-//! including its place. Each step of FNV-1a is a bijection, so the sum detects every change of a single byte. It misses
-//! other changes once in 2^64. It protects against worn disks, not against people.
+//! SQLite checks the structure of its pages, but not their content. If a worn disk turned "pay 100" into "pay 900",
+//! SQLite would return the new text, and the member would pass it on as its author's words. So each `write_*` function
+//! here stores a [`Sum`] of the row, and its reader returns [`Unread::Damaged`] if that no longer matches.
+//!
+//! The checksum is FNV-1a over every column of the row, including its index. Each step of FNV-1a is a bijection, so the
+//! sum detects every change of a single byte. It misses other changes once in 2^64. It protects against worn disks, not
+//! against people. The rows of every release must stay valid, so a column that was added later counts only if it has a
+//! value.
 
 use std::fmt;
 use std::hash::Hasher as _;
@@ -67,8 +72,11 @@ impl fmt::Display for Unread {
 /// The row of the table `log`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Log {
+    /// The Paxos ballot below which this member has promised to accept nothing.
     pub(super) promised: Option<Ballot<PeerId>>,
+    /// The ballot under which it has accepted its log.
     pub(super) accepted: Option<Ballot<PeerId>>,
+    /// The greatest ballot under which it may have acknowledged entries of a history that it has since abandoned.
     pub(super) left: Option<Ballot<PeerId>>,
     /// The history of the log, from versions whose snapshots did not name it. The store keeps the value unchanged.
     pub(super) regime: Option<Regime<PeerId>>,
@@ -85,6 +93,7 @@ pub(super) fn write_identity(connection: &Connection, id: PeerId, incarnation: I
     Ok(())
 }
 
+/// Reads the member's id, and the number of its latest run.
 pub(super) fn identity(connection: &Connection) -> Result<(PeerId, Incarnation)> {
     let row = connection
         .query_row("SELECT id, incarnation, checksum FROM identity", [], |row| {
@@ -113,7 +122,7 @@ pub(super) fn write_log(connection: &Connection, log: &Log) -> rusqlite::Result<
     Ok(())
 }
 
-/// Reads the row of the table `log`. It does not contain the place of the snapshot.
+/// Reads the row of the table `log`. That lacks the index of the latest snapshot, so `bounds.folded` is 0.
 pub(super) fn log(connection: &Connection) -> Result<Log> {
     let mut statement = connection.prepare_cached(
         "SELECT promised, accepted, regime, last, decided, base, fork, aside, cuts, commits, checksum, left_under
@@ -217,6 +226,7 @@ impl<'a> Insert<'a> {
 pub(super) fn entry(row: &SqlRow<'_>) -> Result<Row> {
     let index = index(row)?;
     let damaged = |what: &str| Unread::Damaged(format!("entry {index}: {what}"));
+    // Only a chat message has a `session`, and the columns after it.
     let line = match row.get::<_, Option<[u8; 16]>>(2)? {
         None => None,
         Some(session) => {
@@ -245,6 +255,7 @@ pub(super) fn entries(
     mut room: impl FnMut(usize) -> bool,
 ) -> Result<Entries<PeerId>> {
     let mut entries = Vec::new();
+    // SQLite's numbers are signed, so no entry follows a greater index.
     let Ok(first) = i64::try_from(after) else { return Ok(entries.into()) };
     let mut statement = connection.prepare_cached(sql)?;
     let mut rows = statement.query([first])?;
@@ -339,6 +350,7 @@ pub(super) fn roster(connection: &Connection) -> Result<Option<Bytes>> {
     Ok(Some(bytes.into()))
 }
 
+/// Stores an unconfirmed message, in place of any with the same id.
 pub(super) fn write_pool_line(connection: &Connection, say: &Say) -> rusqlite::Result<()> {
     let id = say.id;
     let (line, sum) = encode_line(say)?;
@@ -348,6 +360,7 @@ pub(super) fn write_pool_line(connection: &Connection, say: &Say) -> rusqlite::R
     Ok(())
 }
 
+/// Reads all unconfirmed messages.
 pub(super) fn pool(connection: &Connection) -> Result<Vec<Say>> {
     let mut statement = connection.prepare("SELECT session, number, line, checksum FROM pool")?;
     let mut rows = statement.query([])?;
@@ -447,6 +460,7 @@ impl Sum {
         self.0.finish().cast_signed()
     }
 
+    /// Compares this sum with the stored one. `what` names the row in the error.
     pub(super) fn check(self, stored: i64, what: impl FnOnce() -> String) -> Result<()> {
         if self.finish() == stored {
             Ok(())

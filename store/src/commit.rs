@@ -1,4 +1,12 @@
-//! Commits: each writes a group of batches in one transaction.
+//! Turns a group of batches into one SQLite transaction.
+//!
+//! A sync takes far longer than a write. So if three batches have gathered while the disk was busy,
+//! [`Database::commit`] writes them together, with any other waiting work, and syncs once (a *group commit*). If none
+//! of them promises anything to another member, it does not sync at all.
+//!
+//! The writer also keeps some of the database in memory, such as the bounds of the log. A commit can fail, for example
+//! on a full disk, and is then repeated. So it works on copies of those values, and adopts them only once it has
+//! succeeded.
 
 use std::time::Duration;
 
@@ -20,17 +28,21 @@ use super::{archive, charter, lineage, names, observers, origin, records, schema
 /// The most peers in the address book. The one that has been absent longest goes first.
 const MAX_REMEMBERED: u32 = 256;
 
-/// Work that goes with the next commit, which then waits for the disk unless it is only a `Witness`.
+/// A write that is not part of a batch, and goes with the next commit.
 #[derive(Clone, Debug)]
 pub(super) enum Chore {
     Charter(Charter),
+    /// The deletion of the oldest entries under `--keep`.
     Delete(Expired),
+    /// The replacement of retracted messages by tombstones.
     Erase(Plan),
     /// The news that this run deletes old messages.
     Limit,
     Observers(Vec<PeerId>),
     Origin(Origin),
+    /// The number of a run on another copy of this directory.
     RunElsewhere(Incarnation),
+    /// No change. It only makes the commit wait for the disk.
     Sync,
     Upgrade(UpgradeRecord),
     Witness(WitnessRecord),
@@ -46,6 +58,7 @@ impl Chore {
 /// What becomes of old snapshots.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Policy {
+    /// True in a group with fixed voters, where `--keep` can cut the log only at a snapshot.
     pub(super) keeps_snapshots: bool,
 }
 
@@ -57,6 +70,7 @@ pub(super) struct Database {
     pub(super) log: Log,
     /// The indexes that the archive lacks.
     pub(super) gaps: Gaps,
+    /// What is known of the decided entries that a merge has cut from the log.
     pub(super) displaced: Ledger,
     /// The names to write with the next commit.
     pub(super) names: Option<Vec<(PeerId, Name)>>,
@@ -104,6 +118,7 @@ impl Database {
         }
     }
 
+    /// Makes one attempt. `overwrites` says whether freed pages are overwritten. Returns true if the commit was synced.
     fn transact(&mut self, batches: &[Batch], overwrites: bool) -> Result<bool> {
         if self.overwrites != overwrites {
             schema::set_secure_delete(&self.connection, overwrites)?;
@@ -119,9 +134,11 @@ impl Database {
         let mut gaps = self.gaps.clone();
         let mut displaced = self.displaced.clone();
         let mut policy = self.policy;
+        // A later start compares this count with the file `mark`, to notice if synced commits are lost.
         log.commits += u64::from(synchronous);
         let transaction = self.connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
         if !overwrites {
+            // The next start then rewrites the database, which removes the text that stays behind now.
             vacuum::note_unclean(&transaction)?;
         }
         for batch in batches {
@@ -197,11 +214,12 @@ impl Database {
         Ok(pages * self.connection.pragma_query_value(None, "page_size", unsigned::first)?)
     }
 
-    /// Copies all committed pages, and empties the write-ahead log. Returns false if a reader still uses the log.
+    /// Copies all committed pages into the database, and empties the write-ahead log. Returns false if a reader still
+    /// uses the log.
     ///
     /// After a failed sync, the system forgets which pages are not on disk, and the next sync succeeds without them.
-    /// Commits that did not wait may then be missing below the next ones. This function therefore reads them all from
-    /// memory and writes them elsewhere.
+    /// The log could then have a hole, which would hide all later commits after a loss of power. Copying reads the
+    /// pages from memory, and writes them anew.
     pub(super) fn rewrite(&self) -> Result<bool> {
         schema::empty_write_ahead_log(&self.connection)
     }
@@ -227,6 +245,7 @@ impl Database {
     }
 }
 
+/// Writes one batch, and updates the copies of what the writer keeps in memory.
 fn apply(
     transaction: &Transaction<'_>,
     batch: &Batch,
@@ -238,6 +257,7 @@ fn apply(
     for op in &batch.ops {
         let before = log.bounds;
         log.bounds.apply(op).expect("a batch is checked when it is handed in");
+        // Decided entries are leaving the log. They are saved before their rows go, so that they can be offered again.
         if before.cuts < log.bounds.cuts {
             let kept = if let Op::Restart { kept, .. } = op { *kept } else { log.bounds.decided };
             if kept < before.decided {
@@ -246,6 +266,7 @@ fn apply(
         }
         gaps.apply(op);
         apply_op(transaction, op, log, policy)?;
+        // This shares the transaction, so no crash leaves an entry where an earlier release would misread it.
         charter::raise_level(transaction, Level::needed_for(op))?;
         if let Op::Append { entries, .. } = op {
             displaced.watch(entries, log.bounds.last);
@@ -260,7 +281,8 @@ fn apply(
         columns::write_roster(transaction, roster)?;
     }
     if let Some(addresses) = &batch.addresses {
-        // An id from before members had keys is no UUID of version 8, and never comes back.
+        // The old addresses move to the address book, or a member that has been alone would forget its peers. An id
+        // from before members had keys is no UUID of version 8, and never comes back.
         let keep = "INSERT OR REPLACE INTO address_book
                     SELECT peer, address FROM addresses WHERE substr(hex(peer), 13, 1) = '8'";
         transaction.execute(keep, [])?;

@@ -1,5 +1,11 @@
-//! Reports of damage that a read finds while the store is in use. The application gets an event, and the next start
-//! finds a note on disk.
+//! Decides what follows when a running store finds that its content differs from what was written.
+//!
+//! Suppose that an export reads an old entry whose checksum is wrong. The export fails in any case. By default, the
+//! store is also given up: the application gets [`Event::Damaged`], and a note on disk makes the next start move the
+//! files aside.
+//!
+//! But the member may be the only voter, and would then come back empty. So the application can choose to *tolerate*
+//! damage. It is then only remembered, and the application gives up the store when the group can spare it.
 
 use std::fs;
 use std::path::PathBuf;
@@ -12,7 +18,7 @@ use group::HistoryError;
 use super::columns::{self, Unread};
 use super::event::Event;
 
-/// The destinations of such a report.
+/// The places to which any thread of the store reports damage.
 #[derive(Clone, Debug)]
 pub(super) struct Damage {
     /// The file that marks the store as unusable by its existence.
@@ -21,6 +27,7 @@ pub(super) struct Damage {
     pub(super) found: Arc<Findings>,
 }
 
+/// What the store's threads and its handle share about damage.
 #[derive(Debug, Default)]
 pub(super) struct Findings {
     /// The first damage that anybody has found, including the audit.
@@ -46,10 +53,12 @@ impl Damage {
     pub(super) fn report(&self, what: &str) {
         self.remember(what);
         leave_note(&self.note, what);
-        // This does not wait, because the application may itself be waiting for this answer. The note stays in any case.
+        // This does not wait, because the application may itself be waiting for this answer. The note stays in any
+        // case.
         let _ = self.events.try_send(Event::Damaged { what: what.into() });
     }
 
+    /// Records and logs the first damage, and leaves the store in use.
     pub(super) fn remember(&self, what: &str) {
         if self.found.first.set(what.into()).is_ok() {
             tracing::error!(%what, "the data directory is damaged");

@@ -1,7 +1,14 @@
-//! The confirmed entries that were cut from the log when its history gave way to another.
+//! Saves the confirmed entries that a merge cuts from the log, until they are confirmed again.
 //!
-//! The transaction that cuts them saves them whole in `displaced`, and their chat also as text in `former`. They leave
-//! both tables when they are decided again. Version 0.1.0 filled only `former`, whose rows cannot be offered again.
+//! Suppose that a group splits, and both halves go on. Ana's message is confirmed at index 52 in her half. When the
+//! halves meet, the other history wins, and her member must cut its log. Her message is now *displaced*, and would be
+//! lost without this module.
+//!
+//! The transaction that cuts such entries saves them whole in the table `displaced`, from which the member offers them
+//! to the leader again. Chat also goes into `former` as text, so that a search finds it meanwhile. When Ana's message
+//! is decided again, perhaps at 90, it leaves both tables.
+//!
+//! Version 0.1.0 filled only `former`, whose rows cannot be offered again.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -33,7 +40,7 @@ pub struct Displaced {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Ledger {
     pub(super) counts: Displaced,
-    /// The numbers of each session in either table.
+    /// For each run of a sender, the range of its message numbers in either table.
     pub(super) sessions: BTreeMap<Session, Range<u64>>,
     /// The last index of the log that may hold a displaced entry.
     watched: u64,
@@ -72,7 +79,8 @@ impl Ledger {
         self.recount(connection, decided)
     }
 
-    /// Notes entries that were appended, the last of them at `last`.
+    /// Notes entries that were appended, the last of them at `last`. If one may be displaced, [`Self::release`] will
+    /// look at them once they are decided.
     pub(super) fn watch(&mut self, entries: &Entries<PeerId>, last: u64) {
         let is_displaced = |entry: &Entry<PeerId>| {
             let Entry::Line(say) = entry else { return false };
@@ -104,6 +112,7 @@ impl Ledger {
                     counts.stranded = counts.stranded.saturating_sub(1);
                     counts.moved += u64::from(old_index != row.index.number());
                 }
+                // An annotation only describes another message, and is in none of the counts.
                 None if extension::annotation(&say.body).is_some() => {}
                 None => counts.withheld = counts.withheld.saturating_sub(deleted as u64),
             }
@@ -143,6 +152,7 @@ fn save_texts(connection: &Connection, kept: u64, decided: u64) -> Result<usize>
 pub(super) fn page(connection: &Connection, after: Option<(u64, Session)>) -> columns::Result<Vec<Say>> {
     let (lamport, session) = match after {
         Some((lamport, session)) => (lamport.cast_signed(), session.uuid()),
+        // This comes before every row.
         None => (-1, Uuid::nil()),
     };
     let mut statement = connection.prepare_cached(

@@ -1,7 +1,11 @@
-//! Erases retracted messages in the database. A [`chat::Eraser`] decides which those are, and what remains of each.
+//! Removes the text of retracted messages from the disk, without holding up the chat.
 //!
-//! The tombstone of an entry needs the running hash before it, and for an old entry that can mean reading the whole
-//! log. The writer must not pause for so long, so an [`Erasure`] takes several steps:
+//! Suppose that Ana pastes a password, and retracts it. Her entry cannot simply be deleted, because the log is a hash
+//! chain. It is replaced by a *tombstone*, which carries the running hashes before and after it. A [`chat::Eraser`]
+//! decides which messages are erased, and what remains of each.
+//!
+//! For an old entry, computing those hashes can mean reading the whole log. The writer must not pause for so long, so
+//! an [`Erasure`] takes several steps:
 //!
 //! 1. The thread that searches makes a [`Plan`]: it finds the rows, computes the hashes, and takes the words out of the
 //!    search index.
@@ -61,6 +65,7 @@ impl Erasure {
             }
             Step::Write(plan) => plan,
         };
+        // Even an empty plan goes to the writer, where it schedules the scrub.
         let is_last = plan.is_empty();
         let written = upkeep.write(Chore::Erase(plan.take(ROWS_AT_ONCE)));
         let rest = if is_last {

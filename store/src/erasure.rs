@@ -1,5 +1,12 @@
-//! Finds the rows of retracted messages, and replaces them by tombstones. [`erasing`](crate::erasing) spreads that work
-//! over the store's threads.
+//! Replaces the rows of retracted messages by tombstones.
+//!
+//! A retracted password may be in several tables: in the log, among the unconfirmed messages, or among those that a
+//! merge has cut from the log. A [`Plan`] lists those rows, and this module rewrites each of them. The log is a hash
+//! chain, so a *tombstone* in it carries the running hashes around the entry. Otherwise this member would seem to have
+//! diverged.
+//!
+//! In a running store, the plan is made on another thread, and the tables may have changed since. So each row is read
+//! again, and left alone if it no longer fits the plan. [`erasing`](crate::erasing) then makes another plan.
 
 mod hashes;
 mod plan;

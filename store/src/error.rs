@@ -1,4 +1,12 @@
-//! Errors of a data directory, each with a message of one line for people.
+//! Tells a person why a data directory cannot be used, and what to do about it.
+//!
+//! The system's own errors rarely say that. SQLite reports "unable to open database file" both for a lack of permission
+//! and for a process that has run out of files, and the remedies differ. So errors are sorted into the cases of
+//! [`Unusable`], and each becomes one line, such as:
+//!
+//! ```text
+//! the data directory /srv/chat is in use by process 412: end that one first, or choose another --data-dir
+//! ```
 
 use std::fmt;
 use std::io;
@@ -76,6 +84,7 @@ impl From<io::Error> for Unusable {
 impl From<rusqlite::Error> for Unusable {
     fn from(error: rusqlite::Error) -> Self {
         use rusqlite::ErrorCode::{CannotOpen, DatabaseBusy, DatabaseLocked, DiskFull, PermissionDenied, ReadOnly};
+        // SQLite does not say why it cannot open a file, so this tests whether the process can open any.
         match (error.sqlite_error_code(), Shortage::of_database_files()) {
             (Some(CannotOpen), Some(shortage)) => Self::Short(shortage),
             (Some(CannotOpen | DiskFull | PermissionDenied | ReadOnly), _) => Self::NotWritable(error.to_string()),
@@ -94,7 +103,8 @@ pub enum Aside {
     Stuck(io::Error),
 }
 
-/// The reason why a damaged backup is not moved aside.
+/// The reason why a damaged backup is not moved aside: an automatic restart would then find an empty directory, and
+/// found an empty group.
 #[derive(Debug, Error)]
 #[error("move all its files away, then restore a sound backup, or join a member that has the history")]
 pub(super) struct NeverUsed;

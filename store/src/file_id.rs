@@ -1,4 +1,8 @@
-//! Identities of files. They show whether a path still leads to the same file, or to another one of the same name.
+//! Shows whether a path still leads to the same file.
+//!
+//! If somebody replaces `history.db` while a member runs, the path still exists, and writes to the open file still
+//! succeed. But the next start will not find them. Comparing the [`FileId`] of the path with the one from when it was
+//! opened reveals that.
 
 use std::io;
 use std::path::Path;

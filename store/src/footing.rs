@@ -1,5 +1,11 @@
-//! The files on which an open store depends. If one was deleted or replaced, everything written to it is lost when this
-//! process ends. The store must then promise nothing more.
+//! Notices when the files of an open store are deleted, moved or replaced.
+//!
+//! Suppose that somebody removes the data directory while its member runs. On Unix, writes and syncs to the open files
+//! still succeed, but all of it is lost when the process ends. The member would go on acknowledging entries that it
+//! cannot keep.
+//!
+//! So [`Footing`] remembers which file each path led to, and the writer checks that after every commit, before it
+//! answers. If the directory is put back, the check passes again, and the store goes on.
 
 use std::path::PathBuf;
 use std::sync::Arc;

@@ -1,12 +1,16 @@
-//! The mark: the number of commits that are certainly on disk, in a file beside the database.
+//! Detects a database that has lost commits which were already on disk.
 //!
 //! SQLite discards a write-ahead log from its first damaged frame on. It cannot distinguish a torn end, which promised
-//! nothing, from damage to earlier commits. The database would then silently return to a state before promises that
-//! other members rely on.
+//! nothing, from damage to earlier commits. So if a bit flips in commit 41 of 50, the database silently returns to
+//! commit 40, and forgets promises that other members rely on.
 //!
-//! After each sync, the writer therefore stores the number of synced commits in a file of its own. That costs one
-//! short system call, because another thread syncs the file a moment later. The mark is never ahead of the database, so a
-//! database that is behind its mark has lost commits. Without a valid mark nobody can tell, and the voter is in doubt.
+//! After each sync, the writer therefore stores the number of synced commits in a file of its own, the (high-water)
+//! *mark*. The mark is never ahead of the database, so a start that finds 50 there and 40 in the database knows of the
+//! loss. Without a valid mark nobody can tell, and the voter must recover with the help of the others before it votes
+//! again.
+//!
+//! Syncing the mark with each commit would take a second sync. So the writer makes only one short system call, and
+//! another thread syncs the file a moment later.
 
 use std::fs::{File, OpenOptions};
 use std::hash::Hasher as _;
@@ -47,6 +51,7 @@ struct Shared {
 struct State {
     file: Arc<File>,
     mark: HighWater,
+    /// True if the file has changed since its last sync began.
     is_dirty: bool,
     is_closed: bool,
 }
@@ -88,14 +93,15 @@ impl HighWater {
 }
 
 impl HighWaterFile {
-    /// Opens or creates the file, and puts a mark on the disk. The caller has synced whatever was there, so an unchanged
-    /// mark costs no wait.
+    /// Opens or creates the file, and puts a mark on the disk. The caller has synced whatever was there, so an
+    /// unchanged mark costs no wait.
     pub(super) fn open(path: &Path, mark: HighWater) -> io::Result<Self> {
         let found = HighWater::read(path)?;
         let file = mark.write_to(path)?;
         if found != Some(mark) {
             sync_content(&file)?;
         }
+        // The file may be new, and then its name must reach the disk too.
         if found.is_none_or(|found| found.id != mark.id) {
             sync_directory(&path.with_file_name("."))?;
         }
@@ -140,6 +146,7 @@ impl HighWaterFile {
                 return;
             }
             state.is_dirty = false;
+            // The lock is released for the sync, or the writer would wait for it after all.
             let file = state.file.clone();
             drop(state);
             if let Err(error) = sync_content(&file) {

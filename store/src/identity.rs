@@ -1,4 +1,8 @@
-//! The file of the identity key. Its content is enough to act as this peer, so only the owner may read it.
+//! Keeps the member's private key in the file `identity`, so that it is the same member after a restart.
+//!
+//! A member's id follows from its key, and the file is enough to act as that member. So only the owner may read it. The
+//! database names the id too, and the two must match. With another member's key beside it, for example after a careless
+//! copy, one member would vote with the other's promises.
 
 use std::fs::{self, File};
 use std::io::{self, Read as _, Write as _};
@@ -20,6 +24,8 @@ pub(super) fn create(path: &Path) -> io::Result<Identity> {
 
 /// Replaces the file. It is on disk when the function returns.
 pub(super) fn write(path: &Path, identity: &Identity) -> io::Result<()> {
+    // The key is written under another name first, so that a crash never leaves half of one. An earlier crash may have
+    // left that file behind.
     let new = path.with_extension("new");
     if let Err(error) = fs::remove_file(&new)
         && error.kind() != io::ErrorKind::NotFound
@@ -46,6 +52,7 @@ pub(super) fn read(path: &Path, id: PeerId) -> io::Result<Result<Identity, Strin
         Err(error) if matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::InvalidData) => {
             Err(format!("its file `identity` cannot be read: {error}"))
         }
+        // Any other error may pass, and must not cost the member its identity as damage would.
         Err(error) => return Err(error),
         Ok(_) => match text.parse::<Identity>() {
             Ok(identity) if identity.id() == id => Ok(identity),

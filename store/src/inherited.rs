@@ -1,7 +1,9 @@
-//! Syncing what a member finds in its data directory, before it relies on that.
+//! Syncs what a member finds in its data directory, before it relies on that.
 //!
 //! A file that can be read need not be on disk. The last run may have been killed between a rename and its sync, or a
-//! person may have just created or moved the directory.
+//! person may have just created or moved the directory. Suppose that the member started on such a directory, and
+//! acknowledged entries. A loss of power could then take the whole directory away, although each commit in it was
+//! synced.
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind};
@@ -31,6 +33,7 @@ pub(super) fn sync(files: &Files) {
     thread::scope(|scope| {
         for path in &paths {
             let spawned = thread::Builder::new().spawn_scoped(scope, || sync_or_warn(path));
+            // Without another thread, the sync is only slower.
             if spawned.is_err() {
                 sync_or_warn(path);
             }

@@ -1,5 +1,10 @@
 //! The data directory of a member, which lets it return after a restart as the same member.
 //!
+//! Suppose that a voter tells the leader that it has stored entry 52, and then loses power. The group may have
+//! confirmed that entry on its word, so the voter must still have it when it comes back. If its disk has lost the
+//! entry, it must notice that, and not vote as if nothing had happened. This crate keeps the log in SQLite, and sees to
+//! both.
+//!
 //! This crate is internal to Folkmoot, and may change with any release. Programs use the crate `folkmoot`.
 //!
 //! # The promise

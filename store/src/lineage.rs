@@ -1,4 +1,11 @@
-//! The runs that this directory has been through, which show whether it is an old copy.
+//! Records the runs that this directory has been through, so that an old copy of it can be recognised.
+//!
+//! Suppose that run 5 of a voter reaches 900 commits, and somebody then puts back a disk image from its commit 600. The
+//! database looks whole, but has forgotten promises. Other voters have seen the count of 900. Comparing that with the
+//! present count is not enough, because a few restarts would take the copy past it.
+//!
+//! So each start records the final count of the run before it. Even after those restarts, the copy then says that run 5
+//! ended at 600. The record is a [`Lineage`], in a single row with a checksum.
 
 use std::time::SystemTime;
 
@@ -23,7 +30,8 @@ pub(super) fn begin_run(
     Ok(run)
 }
 
-/// Records a run on another copy of this directory, so that the next one here gets a higher number.
+/// Records a run on another copy of this directory, so that the next one here gets a higher number. Peers ignore a run
+/// whose number is lower than one that they know.
 pub(super) fn note_elsewhere(connection: &Connection, run: Incarnation) -> rusqlite::Result<()> {
     let mut lineage = match read(connection) {
         Ok(lineage) => lineage.unwrap_or_default(),

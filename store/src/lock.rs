@@ -1,5 +1,8 @@
-//! The lock of a directory, which only one process at a time can hold. It is a lock on a file there, and the system
-//! releases it when the process ends.
+//! Keeps two processes from using one directory at the same time.
+//!
+//! If a member were started twice on one data directory, both processes would vote under the same id. So the first
+//! takes a lock on a file there, and the second gets [`LockError::Held`], with the number of the process to end. The
+//! system releases the lock when its process ends, so a crash leaves nothing to clean up.
 
 use std::fs::{File, TryLockError};
 use std::io::{self, Read as _, Write as _};
@@ -45,7 +48,8 @@ impl DirectoryLock {
     ///
     /// Another process holds the lock, or the file cannot be created or locked.
     pub fn take(path: &Path) -> Result<Self, LockError> {
-        // The path might be a link to another user's file, which must not be overwritten.
+        // The path might be a link to another user's file, which must not be overwritten. Opening does not truncate the
+        // file either, because it may have the id of the present holder.
         let opened = platform::unlinked_file().read(true).write(true).create(true).truncate(false).open(path);
         let mut file = opened.map_err(LockError::Io)?;
         match file.try_lock() {
@@ -65,6 +69,7 @@ impl Drop for DirectoryLock {
     }
 }
 
+/// Reads the id of the process that holds the lock.
 fn holder(file: &mut File) -> Option<u32> {
     let mut text = String::new();
     file.take(16).read_to_string(&mut text).ok()?;

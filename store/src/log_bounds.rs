@@ -1,13 +1,23 @@
-//! The range of the log on disk, and the changes that fit it (pure).
+//! Tracks which indexes the stored log covers, and refuses changes that do not fit. This module does no I/O.
+//!
+//! The writer repeats a failed write until it succeeds, so a change that can never succeed must be caught when it is
+//! handed in. If the log ends at 9, for example, an append after 11 is refused. The queue checks each batch against the
+//! bounds that all waiting batches will leave, and the writer later applies the same changes to its own copy.
+//!
+//! ```text
+//! 1 ..... base | base + 1 ..... decided | ..... last
+//!    archive   |         decided        | only accepted
+//! ```
 
 use history::Op;
 use overlay::PeerId;
 
 use super::batch::{MAX_ENTRY_BYTES, Refusal};
 
-/// The range of the log. Places begin at 1; the number 0 means the beginning of the log.
+/// The range of the log. Indexes begin at 1, and 0 means the beginning of the log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct LogBounds {
+    /// The index of the last entry.
     pub(super) last: u64,
     /// The last place that is surely decided.
     pub(super) decided: u64,
@@ -17,7 +27,7 @@ pub(super) struct LogBounds {
     pub(super) folded: u64,
     /// The number of times that decided entries left the log. All derived data must then be built again.
     pub(super) cuts: u64,
-    /// The place after which entries were set aside.
+    /// The index after which accepted entries were moved to the table `aside`, for the next leader to settle.
     pub(super) fork: Option<u64>,
     /// The number of entries set aside.
     pub(super) aside: u64,
@@ -97,8 +107,10 @@ impl LogBounds {
         self.cut(len)
     }
 
+    /// Removes the entries after the index `len`.
     fn cut(&mut self, len: u64) -> Result<(), Refusal> {
         self.check_not_before_base(len)?;
+        // The latest snapshot covers entries that are cut, so it goes too.
         if self.folded > len {
             self.folded = self.base;
         }
@@ -107,6 +119,8 @@ impl LogBounds {
         Ok(())
     }
 
+    /// Sets the decided length. If it falls, that counts as a cut, because whatever was derived from those entries is
+    /// outdated.
     fn decide(&mut self, decided: u64) {
         if decided < self.decided {
             self.cuts += 1;

@@ -1,4 +1,11 @@
-//! Messages and their annotations, looked up by id, time or room.
+//! Looks up stored messages by something other than their index.
+//!
+//! The log is ordered by index, but a reply names its message by id, an export begins at a time, and a page shows one
+//! room. Scanning a million entries for each would be too slow, so those lookups use SQL indexes. They run on the
+//! thread that reads.
+//!
+//! What a message replies to, and which file it brings, is in its *annotation*. That is an entry of its own, with the
+//! same session and the number before: message 8 of a session is described by its entry 7.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -18,7 +25,8 @@ use super::stranded;
 use super::unsigned::{self, Unsigned};
 use super::worker::Worker;
 
-/// The condition that the index `annotations` serves.
+/// The condition that the SQL index `annotations` serves. An annotation has no columns for its id, so the parameter is
+/// compared with the encoded session and number, which follow the four bytes of the entry's variant.
 pub(super) const IS_ANNOTATION: &str = "session IS NULL AND kind = 'line' AND substr(entry, 5, 24) = ?";
 
 /// The number of latest entries that are searched for authors. No index serves that search, which delays each start.
@@ -32,8 +40,8 @@ const MAX_AUTHORS: usize = 8192;
 pub struct Messages<'a>(pub(super) &'a Worker<Reader>);
 
 impl Messages<'_> {
-    /// Returns a message, with true if a user wrote it rather than a member. That is unknown, and so false, for one that
-    /// has no place in the history.
+    /// Returns a message, with true if a user wrote it rather than a member. That is unknown, and so false, for one
+    /// that has no place in the history.
     ///
     /// # Errors
     ///
@@ -52,7 +60,8 @@ impl Messages<'_> {
         self.0.ask(move |reader| authors(&reader.connection).map_err(unreadable))
     }
 
-    /// Returns a room's messages at one end of a range of indexes. The [filter](chat::RoomList::filter) sees only labels.
+    /// Returns a room's messages at one end of a range of indexes. The [filter](chat::RoomList::filter) sees only
+    /// labels.
     ///
     /// # Errors
     ///
@@ -101,6 +110,7 @@ fn find(connection: &Connection, id: MessageId) -> columns::Result<Option<(Line,
         let is_by_user = is_by_user(&row);
         return Ok(row.line.map(|message| (Line { index: Some(row.index), message }, is_by_user)));
     }
+    // A message that a merge has cut from the log is still on this disk, but has no index.
     Ok(stranded::find(connection, id)?.map(|line| (line, false)))
 }
 
@@ -111,6 +121,7 @@ pub(super) fn is_in_log(connection: &Connection, id: MessageId) -> columns::Resu
     Ok(message.exists(key)? || envelope(connection, id)?.is_some())
 }
 
+/// Returns the latest message of each author, without its text, so that a member can address those who are absent.
 fn authors(connection: &Connection) -> columns::Result<Vec<StoredAuthor>> {
     let mut latest = connection.prepare("SELECT idx, from_id FROM entries ORDER BY idx DESC LIMIT ?")?;
     let mut whole = connection.prepare(&format!("SELECT {ENTRY} FROM entries WHERE idx = ?"))?;
@@ -140,7 +151,8 @@ fn is_by_user(row: &Row) -> bool {
     matches!(row.decode().as_deref(), Ok(Entry::Line(say)) if say.author.is_some_and(|it| it.is_user()))
 }
 
-/// Authors' clocks may differ, so times are not in the order of the log.
+/// Returns the first index from `from` on whose message was sent at or after `time`, but skips no undecided entry.
+/// Authors' clocks may differ, so times are not in the order of the log, and a binary search would not do.
 fn skip_to(connection: &mut Connection, time: Timestamp, from: Index) -> columns::Result<Index> {
     let connection = connection.transaction()?;
     let undecided = columns::log(&connection)?.bounds.decided + 1;
@@ -160,6 +172,7 @@ fn skip_to(connection: &mut Connection, time: Timestamp, from: Index) -> columns
     }
 }
 
+/// Returns the annotations of those messages that have one.
 pub(super) fn annotations(
     connection: &Connection,
     messages: Vec<MessageId>,

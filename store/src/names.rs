@@ -1,4 +1,8 @@
-//! The names of members and voters, so that a restarted member can say who is missing. They are only hints.
+//! Remembers the names of members and voters across restarts.
+//!
+//! A restarted member that lacks a quorum should say that it waits for `bob`. But the log names voters only by their
+//! ids, and bob is not there to ask. So the names are stored too. They are only hints, and damaged ones are replaced by
+//! a guess instead of costing the member its store.
 
 use group::Name;
 use overlay::PeerId;
@@ -9,6 +13,7 @@ use super::columns::Sum;
 
 const STORED: &str = "SELECT peer, name FROM names";
 
+/// Replaces all names, and their common checksum.
 pub(super) fn write(connection: &Connection, names: &[(PeerId, Name)]) -> Result<()> {
     connection.prepare_cached("DELETE FROM names")?.execute([])?;
     let mut insert = connection.prepare_cached("INSERT OR REPLACE INTO names VALUES (?, ?)")?;
@@ -50,6 +55,7 @@ fn checksum(names: &[(PeerId, Name)]) -> i64 {
     sum.finish()
 }
 
+/// Runs a query for ids and names, and leaves out any name that is not valid.
 fn select(connection: &Connection, sql: &str) -> Result<Vec<(PeerId, Name)>> {
     let mut statement = connection.prepare(sql)?;
     let mut rows = statement.query([])?;

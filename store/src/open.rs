@@ -1,4 +1,17 @@
-//! Opening a data directory, with all checks that must pass before its content is used.
+//! Opens a data directory, and makes sure that a member can trust what is in it.
+//!
+//! A voter that comes back under its old id must remember all that it has promised. Suppose that its disk has lost the
+//! last ten commits: if it went on, the group could confirm two different entries at one index. So [`open`] takes these
+//! steps:
+//!
+//! 1. It locks the directory, and refuses the remains of a failed restore.
+//! 2. In one transaction, it migrates the tables, checks the database, loads the end of the log, and numbers the new
+//!    run.
+//! 3. It writes the file `mark`, the count of synced commits by which the next start can detect such a loss.
+//!
+//! A damaged store is moved aside, and the next start is a new member with another id. A damaged backup stays in place,
+//! or an automatic restart would found an empty group there. A database of another program or of a newer version is
+//! left as it is.
 
 use std::fs;
 use std::io::{self, Read as _};
@@ -95,7 +108,8 @@ pub(super) fn open(directory: &Path) -> Result<Unlocked, Unusable> {
     let mark =
         HighWaterFile::open(&files.mark(), HighWater { id: found.identity.id(), commits: database.log.commits })?;
     if recovered.witness.is_none() {
-        // From now on a missing mark means damage. That knowledge must outlive the write-ahead log, whose loss it reveals.
+        // From now on, a missing mark means that commits may be lost. That knowledge must outlive the write-ahead log,
+        // whose loss it reveals, so a checkpoint follows.
         let record = recovered.witness.insert(WitnessRecord::default());
         witness::write(&database.connection, record)?;
         database.checkpoint()?;
@@ -107,6 +121,7 @@ pub(super) fn open(directory: &Path) -> Result<Unlocked, Unusable> {
 fn has_history(files: &Files) -> io::Result<bool> {
     match fs::metadata(files.history()) {
         Ok(found) if found.len() == 0 => {
+            // A failed backup leaves such a file, but so does a crash during the first start, so it cannot be refused.
             warn!("{} is empty, so this member starts without a history", files.history().display());
             fs::remove_file(files.history()).map(|()| false)
         }
@@ -123,7 +138,8 @@ fn is_backup_among_leftovers(files: &Files) -> bool {
     is_backup(files) && (has_log || files.damaged().exists())
 }
 
-/// The database must not be open yet, because closing a file releases SQLite's locks on it.
+/// Returns true if `history.db` has the header of a backup. The database must not be open yet, because closing a file
+/// releases SQLite's locks on it.
 fn is_backup(files: &Files) -> bool {
     // Bytes 18 and 19 of SQLite's header are 1 in a backup, and become 2 before a database gets a log of its own.
     let mut header = [0; 20];
@@ -185,9 +201,11 @@ fn unwritable(error: io::Error) -> Trouble {
 }
 
 impl Trouble {
+    /// Returns the error for the caller. It first moves a damaged store aside, unless that is a backup.
     fn explain(self, files: &Files) -> Unusable {
         match self {
-            // No member has run here, so this is a restore. Without the file, the next start could found an empty group.
+            // No member has run here, so this is a restore. Without the file, the next start could found an empty
+            // group.
             Self::Damaged(what) if !files.mark().exists() => {
                 Unusable::Damaged { what, aside: Aside::Stuck(io::Error::other(NeverUsed)) }
             }
@@ -204,7 +222,9 @@ impl Trouble {
     }
 }
 
+/// Opens and checks the database, and returns it with what the member needs to start.
 fn load(files: &Files) -> Result<(Database, Found), Trouble> {
+    // The last run has left this note if it found damage, perhaps in a place that a start does not check.
     if let Ok(what) = fs::read_to_string(files.damaged()) {
         return Err(Trouble::Damaged(what));
     }
@@ -303,6 +323,7 @@ fn check_and_begin_run(
 
 /// Reads the key from which an id follows. Earlier versions had random ids, which have none.
 fn read_key(files: &Files, id: PeerId) -> Result<Option<Identity>, Trouble> {
+    // An id that follows from a key is a UUID of version 8.
     if id.uuid().get_version_num() != 8 {
         return Ok(None);
     }
@@ -313,6 +334,7 @@ fn read_key(files: &Files, id: PeerId) -> Result<Option<Identity>, Trouble> {
     }
 }
 
+/// Reads what the store keeps beside the log.
 fn recovered(Database { connection, displaced, log, .. }: &Database) -> Result<Recovered, Trouble> {
     let former_id = connection.query_row("SELECT id FROM former_identity", [], |row| row.get(0)).optional()?;
     Ok(Recovered {
@@ -378,7 +400,8 @@ fn check_structure(connection: &Connection, is_backup: bool) -> Result<Option<Ve
     Ok(lost)
 }
 
-/// Puts the member in doubt if it has had a synced mark. This is on disk before a new mark hides the loss.
+/// Records that the member may have lost commits, so that it recovers before it votes again. That is on disk before a
+/// new mark hides the loss. A database without a row in `witness` has never had a synced mark, and so misses none.
 fn note_missing_mark(connection: &Connection, log: &mut Log) -> Result<(), Trouble> {
     if let Some(mut record) = witness::read(connection)? {
         warn!("the file `mark` is damaged or gone, so nothing shows whether history.db has lost commits");
@@ -390,6 +413,8 @@ fn note_missing_mark(connection: &Connection, log: &mut Log) -> Result<(), Troub
     Ok(())
 }
 
+/// Fails if the mark shows that the database is another member's, or has lost commits. The mark is written after each
+/// commit, so it may well be behind.
 fn check_mark(mark: Option<HighWater>, id: PeerId, commits: u64) -> Result<(), Trouble> {
     let damaged = |what: String| Err(Trouble::Damaged(what));
     match mark {
@@ -430,6 +455,7 @@ fn load_log(connection: &Connection, log: &mut Log) -> Result<Durable<PeerId>, T
 fn load_entries(connection: &Connection, table: &str, after: u64, last: u64) -> Result<Entries<PeerId>, Trouble> {
     let sql = format!("SELECT {ENTRY} FROM {table} WHERE idx > ? ORDER BY idx");
     let entries = columns::entries(connection, &sql, after, |_| true)?;
+    // The read stops at the first gap, so a row beyond its end shows a lost entry.
     let most: Option<i64> = connection.query_row(&format!("SELECT max(idx) FROM {table}"), [], |row| row.get(0))?;
     let end = after.saturating_add(entries.len() as u64);
     let damaged = |what: String| Err(Trouble::Damaged(what));

@@ -1,4 +1,8 @@
-//! The origin of a group without fixed voters, which is stored once a restore has changed it.
+//! Stores what tells a restored group from its original, in a group without fixed voters.
+//!
+//! Such groups merge when they meet, and a restored history would win. So a trial restore could replace the live
+//! history. To prevent that, a restore gives the group a new *origin*, and its members refuse peers that show another.
+//! All groups that were never restored share one origin, which needs no row.
 
 use group::service::Origin;
 use rusqlite::{Connection, OptionalExtension as _, params};
@@ -11,6 +15,7 @@ pub(super) fn write(connection: &Connection, origin: &Origin) -> rusqlite::Resul
     connection.execute("INSERT OR REPLACE INTO origin VALUES (1, ?, ?)", params![bytes, sum]).map(drop)
 }
 
+/// Returns `None` if no origin has been stored.
 pub(super) fn read(connection: &Connection) -> columns::Result<Option<Origin>> {
     // The backups and directories of earlier releases lack the table.
     if !connection.table_exists(None, "origin")? {

@@ -1,4 +1,8 @@
-//! Searches by [`Pattern`] or by handle, on the thread that searches.
+//! Offers the searches that need more than a list of words.
+//!
+//! A [`Pattern`] can also ask for the order of words, or for an author. A *handle* is a short name such as `%kqxvtr`,
+//! by which a person in a terminal can reply to a message that has no index yet. Either search may read much of the
+//! history. So they run on the thread that searches, and not on the one that serves the log to peers.
 
 use chat::MessageHandle;
 use group::{HistoryError, Page, Pattern};
@@ -56,7 +60,8 @@ impl Patterns<'_> {
     }
 }
 
-/// Scans the index `messages`, which holds the ids without the texts.
+/// Computes the handle of every stored id, because no column has it. This scans the SQL index `messages`, which holds
+/// the ids without the texts.
 fn with_handle(connection: &Connection, handle: MessageHandle) -> columns::Result<Vec<MessageId>> {
     let sql =
         "SELECT session, number FROM entries WHERE session IS NOT NULL UNION ALL SELECT session, number FROM former";

@@ -1,4 +1,8 @@
-//! Moving an unusable store out of the way. This module deletes nothing.
+//! Moves a damaged store out of the way, so that the next start can begin as a new member.
+//!
+//! A member must not go on with a database that may have forgotten its promises. But that database may hold the last
+//! copy of some messages, so this module deletes nothing. The files go into a new folder in the data directory, whose
+//! name is `damaged-` and the time. `folkmoot doctor` reports such folders until somebody removes them.
 
 use std::fs;
 use std::io;
@@ -64,10 +68,12 @@ pub(super) fn list(files: &Files, prefix: &str) -> Vec<PathBuf> {
 
 /// Returns the folders with whole stores, the oldest first.
 pub(super) fn stores(files: &Files) -> Vec<PathBuf> {
+    // One prefix begins with the other, so the list of stores would include these.
     let facts = list(files, FACTS);
     list(files, STORE).into_iter().filter(|folder| !facts.contains(folder)).collect()
 }
 
+/// Creates a folder that is named by a prefix and the time. If that name is taken, it adds a number.
 pub(super) fn make_target(files: &Files, prefix: &str) -> io::Result<PathBuf> {
     let now = Timestamp::from(SystemTime::now()).to_string().replace(':', "-");
     let mut attempt = 0;

@@ -1,4 +1,14 @@
-//! The queue of batches for the disk. It is bounded, and keeps each batch until the writer has written it.
+//! Passes batches from the application, which must never wait, to the thread that waits for the disk.
+//!
+//! Suppose that the writer is syncing batch 1 while batches 2, 3 and 4 come in:
+//!
+//! 1. [`Queue::push`] checks that each fits the log as the earlier ones will leave it, and returns at once.
+//! 2. [`Queue::take`] gives the writer all three, so that they share one transaction and one sync.
+//! 3. [`Queue::done`] frees their room. Until then they count, so a disk that hangs fills the queue instead of the
+//!    memory.
+//!
+//! Both threads meet here, so the queue also carries the small writes that go with the next batch, and the measurements
+//! by which the member judges its disk.
 
 use std::collections::VecDeque;
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
@@ -45,9 +55,11 @@ pub(super) struct Queue {
 
 #[derive(Debug, Default)]
 struct State {
+    /// The batches that the writer has not taken yet.
     waiting: VecDeque<Batch>,
-    /// The time and size of every unwritten batch, in the same order.
+    /// The time and size of every unwritten batch, the oldest first. That includes those that the writer has taken.
     outstanding: VecDeque<Outstanding>,
+    /// The total size of the unwritten batches.
     bytes: usize,
     /// The range of the log after all batches in the queue.
     bounds: LogBounds,
@@ -63,7 +75,7 @@ struct State {
     commits: u64,
     /// The names that go with the next batch.
     names: Option<Vec<(PeerId, Name)>>,
-    /// The chat's records and the chores that go with it, and those who wait for the decided length after them.
+    /// The other writes that go with it.
     extras: Extras,
     /// The decided length after the last commit, and the displaced entries then.
     displaced: (u64, Displaced),
@@ -102,6 +114,7 @@ impl Queue {
         self.lock().names.take()
     }
 
+    /// Adds writes to the next commit. They do not wake the writer, so a batch must follow.
     pub(super) fn put_extras(&self, records: Vec<Record>, chore: Option<Chore>) -> oneshot::Receiver<u64> {
         let (done, written) = oneshot::channel();
         let extras = &mut self.lock().extras;
@@ -196,6 +209,8 @@ impl Queue {
         self.lock().began = Some(now);
     }
 
+    /// Notes that the writer begins a checkpoint. That takes several syncs, which must not be mistaken for one that
+    /// hangs.
     pub(super) fn note_checkpoint(&self) {
         self.lock().is_checkpoint = true;
     }
@@ -206,6 +221,7 @@ impl Queue {
         state.synced_in = state.synced_in.max(Some(took));
     }
 
+    /// Returns how the disk keeps up. Each sync appears in one sample only.
     pub(super) fn sample(&self, now: Instant) -> DiskSample {
         let mut state = self.lock();
         let mut sample = DiskSample {

@@ -1,8 +1,12 @@
-//! Reads of the log, with a connection and a thread of their own.
+//! Reads ranges of the log, with a connection and a thread of their own.
 //!
-//! With a write-ahead log, a reader sees the state after one commit. It neither waits for the writer nor delays it, so
-//! a peer that catches up gets its entries even during a long write. Reads include a batch as soon as the writer has
-//! answered it.
+//! Suppose that a peer has been away, and asks for the entries after 5,000 while this member's disk is busy with a long
+//! write. On the writer's thread, that read would have to wait, and would then delay the next confirmation. With
+//! SQLite's write-ahead log, a second connection sees the state after one commit, and neither waits for the writer nor
+//! delays it. Reads include a batch as soon as the writer has answered it.
+//!
+//! Peers get *entries* of all kinds, and people get only the chat messages among them, the *lines*. Every answer is
+//! bounded, so that no request loads the whole history into memory.
 
 use group::{HistoryError, Line, Page};
 use history::{Entries, Index};
@@ -34,7 +38,7 @@ pub(super) struct Answer {
 }
 
 impl Answer {
-    /// Adds the line of a row. Returns false if the answer is full.
+    /// Adds the line of a row. If the answer is full, it notes that there are more lines instead, and returns false.
     pub(super) fn try_add(&mut self, row: Row) -> bool {
         let lines = &mut self.page.lines;
         self.bytes += row.weight();
@@ -66,6 +70,7 @@ impl Reader {
         let has_room = |weight| {
             entries += 1;
             bytes = bytes.saturating_add(weight);
+            // The first entry is returned whatever its size, or a reader could never get past a large one.
             entries == 1 || (entries <= max_entries && bytes <= max_bytes)
         };
         self.damage.note(columns::entries(&self.connection, &sql, after, has_room))

@@ -1,7 +1,11 @@
-//! The chat's records, which the store keeps without understanding them.
+//! Stores the chat's data that is not in the log, as keys and values that the store does not interpret.
 //!
-//! Facts are passed on to every member for good, so a damaged one must never be read. A fact is its row's key, of which the
-//! unique index holds a second copy. Values have checksums in a table of their own.
+//! One example is a waiting private message. Another is a *fact*, such as a retraction, which members pass on to each
+//! other for good. If a flipped bit made it name another message, the whole group would retract that one. So a damaged
+//! record must never be read.
+//!
+//! A fact is its row's key, of which the table's unique index holds a second copy, and SQLite can compare the two.
+//! Values have checksums in a table of their own, which earlier versions can ignore.
 
 use chat::Record;
 use rusqlite::{Connection, Result, params};
@@ -9,6 +13,7 @@ use rusqlite::{Connection, Result, params};
 use super::columns::{self, Sum, Unread};
 use super::schema;
 
+/// Stores the records that have a value, and deletes those that have none.
 pub(super) fn write(connection: &Connection, records: &[Record]) -> Result<()> {
     for Record { kind, key, value } in records {
         match value {

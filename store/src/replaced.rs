@@ -1,6 +1,9 @@
-//! The expiry of messages that a version before 0.2.0 has moved to `former`, when a snapshot replaced its log.
+//! Lets `--keep` delete the old messages that a version before 0.2.0 has moved out of the log.
 //!
-//! Under `--keep`, such a version noted the parts in which its log would have been deleted. They still go in those.
+//! When a snapshot replaced its log, such a version moved the messages to the table `former`. In `replaced`, it noted
+//! the parts in which `--keep` would have deleted them: for example up to index 1,000, and then up to 2,000. This
+//! version leaves such messages in `entries`, and adds no parts. But an upgraded directory may still have some, and
+//! without this module they would never expire.
 
 use std::time::Duration;
 
@@ -13,7 +16,7 @@ pub(super) fn oldest(connection: &Connection) -> Result<Option<u64>> {
     connection.query_row("SELECT idx FROM replaced ORDER BY idx", [], unsigned::first).optional()
 }
 
-/// Returns the index up to which all parts have reached an age.
+/// Returns the index up to which all parts have reached an age. A recent part holds up those after it.
 pub(super) fn older_than(connection: &Connection, age: Duration) -> Result<Option<u64>> {
     let sql = "SELECT idx FROM (SELECT idx, max(sent_at) OVER (ORDER BY idx) AS latest FROM replaced)
                WHERE latest / 1000 < unixepoch() - ? ORDER BY idx DESC";

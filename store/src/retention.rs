@@ -1,4 +1,11 @@
-//! The deletion of the oldest entries: first those of the archive, and then the log, one snapshot at a time.
+//! Deletes the oldest entries, so that a member's history stays within its `--keep`.
+//!
+//! Suppose that the limit is 100 MB, and the database has grown to 110 MB. [`review`] then names the oldest part, on
+//! the thread that reads. The member takes that part out of its memory and the search index, and [`delete`] removes it
+//! in the writer's transaction. This repeats until nothing has expired.
+//!
+//! The *archive* goes first. It consists of the rows before the start of the log, which only people read, so it can be
+//! cut anywhere. The log itself can be cut only at a snapshot, which then stands for the deleted entries.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
@@ -21,8 +28,8 @@ const AMPLE_ENTRIES: u64 = 10_000;
 /// The number of parts in which a full archive is deleted, at the least. Each deletion costs a sync and a checkpoint.
 const ARCHIVE_PARTS: u64 = 8;
 
-/// The most rows without a message that stay at the start of an archive under a limit of age. They have no time by which
-/// they could expire, and each review has to look past them.
+/// The most rows without a message that stay at the start of an archive under a limit of age. They have no time by
+/// which they could expire, and each review has to look past them.
 const MAX_UNDATED_ROWS: u64 = 1000;
 
 /// How much of the history a member keeps.
@@ -72,6 +79,7 @@ pub(super) fn review(connection: &mut Connection, keep: Keep) -> columns::Result
         .exists([bounds.base, index].map(Unsigned))?;
     let mut files = files(&connection, 1..=index)?;
     if !files.is_empty() {
+        // The same file may have been posted again later.
         let still_needed = self::files(&connection, index + 1..=bounds.last)?;
         files = &files - &still_needed;
     }
@@ -89,6 +97,7 @@ fn expired_part(connection: &Connection, keep: Keep, used: u64, base: u64) -> ru
     if let Some(end) = replaced {
         return Ok(Some((0, Part::Replaced(end))));
     }
+    // The archive is older than any part of the log, so it goes first.
     let archived = match keep {
         // A row takes more room than it weighs, so going by the whole excess would delete too much.
         Keep::Bytes(most) => archive_weighing(connection, base, ((used - most) / 2).max(most / ARCHIVE_PARTS))?,
@@ -150,8 +159,8 @@ fn next_cut(connection: &Connection, keep: Keep, base: u64) -> rusqlite::Result<
         return Ok(None);
     };
     let may_cut = match keep {
-        // A log that was fetched, or stored without a limit, has few snapshots, so its first part can be nearly all of it.
-        // That matters only for messages, because the saved state covers a program's entries.
+        // A log that was fetched, or stored without a limit, has few snapshots, so its first part can be nearly all of
+        // it. That matters only for messages, because the saved state covers a program's entries.
         Keep::Bytes(most) => leaves_enough(connection, index, most / 2)? || !has_messages(connection, index)?,
         Keep::Age(age) => connection
             .prepare_cached("SELECT 1 FROM snapshot WHERE idx > ? AND taken_at < unixepoch() - ?")?
@@ -182,6 +191,7 @@ pub(super) fn delete(
     gaps: &mut Gaps,
     ledger: &mut Ledger,
 ) -> rusqlite::Result<()> {
+    // The index may stand for other messages by now, so the next review decides again.
     if expired.edition != archive::edition(connection, log.bounds)? {
         return Ok(());
     }
@@ -193,6 +203,7 @@ pub(super) fn delete(
         }
         Part::Archive => {}
         Part::Log => {
+            // The log could not begin at this index without its snapshot.
             if !connection.prepare("SELECT 1 FROM snapshot WHERE idx = ?")?.exists([Unsigned(index)])? {
                 return Ok(());
             }

@@ -1,7 +1,11 @@
-//! Pages of one room, at a cost that does not grow with the other rooms' messages.
+//! Reads the messages of one room, at a cost that does not grow with the other rooms' messages.
 //!
-//! The index `labels` groups messages by their labels as written. It cannot know which rooms exist, and SQLite folds the
-//! case of ASCII only. So a read steps through the distinct labels, asks the filter about each, and merges what it picks.
+//! All rooms share one log, and a message's room is a *label* at the start of its text, as in `[#ops] disk full`. To
+//! show the last 50 messages of a quiet room, a scan might have to pass a million others.
+//!
+//! So the SQL index `labels` groups messages by their labels as written. It cannot know which rooms exist, and SQLite
+//! folds the case of ASCII only, so several labels may belong to one room. A read therefore steps through the distinct
+//! labels, asks the caller's filter about each, and merges the messages of those that it picks.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -12,7 +16,8 @@ use rusqlite::{Connection, OptionalExtension as _, params};
 use super::columns::{self, ENTRY};
 use super::reader::{Answer, MAX_ROWS};
 
-/// The expression of the index.
+/// The label of a message with the character after it, or an empty text if it has none. SQLite uses the index only for
+/// the very expression with which it was created.
 const LABEL: &str =
     "CASE WHEN text GLOB '[[]#[^0-9]*' THEN substr(text, 1, instr(substr(text, 1, 35), ']') + 1) ELSE '' END";
 
@@ -27,6 +32,7 @@ pub enum End {
     Last,
 }
 
+/// Returns up to `limit` messages that the filter picks, from one end of a range of indexes, the oldest first.
 pub(super) fn page(
     connection: &mut Connection,
     filter: &TextFilter,
@@ -67,12 +73,14 @@ fn nearest(
     let mut next_label = connection.prepare_cached(&next_label_sql())?;
     let mut with_label = connection.prepare_cached(&with_label_sql(end))?;
     let mut found = BTreeSet::new();
+    // The empty label sorts first, and stands for the messages without one.
     let mut next = Some(String::new());
     while let Some(label) = next {
         if filter.accepts(&label) {
             for index in with_label.query_map(params![label, low, high], |row| row.get(0))?.take(most) {
                 found.insert(index?);
             }
+            // Each label adds its own nearest messages, so those farthest from the wanted end are dropped.
             while found.len() > most {
                 match end {
                     End::First => found.pop_last(),

@@ -1,4 +1,8 @@
-//! Entries of the log as rows of their table (pure).
+//! Converts an entry of the log into a row of its table. This module does no I/O.
+//!
+//! A row has two kinds of readers. Peers need the entry exactly as it was sent, even if a later version wrote it.
+//! People want to ask `sqlite3` for something like `SELECT from_name, text FROM entries`. So a row holds the entry's
+//! wire encoding, and for a chat message also its author, time and text as plain columns.
 
 use std::sync::Arc;
 
@@ -58,6 +62,7 @@ impl Row {
 }
 
 /// Decodes a line, or an entry that may be one. Up to version 3 of the tables, lines end before their optional author.
+/// So a second attempt appends a zero byte, which encodes `None`.
 pub(super) fn decode_said<T: for<'a> Deserialize<'a>>(bytes: &[u8]) -> Result<T, DecodeError> {
     overlay::decode(bytes).or_else(|error| overlay::decode(&[bytes, &[0]].concat()).map_err(|_| error))
 }

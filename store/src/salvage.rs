@@ -1,8 +1,11 @@
 //! Saves the log of a sole voter whose records of the chat are damaged.
 //!
-//! Any other member gives up its store and fetches everything again. A sole voter has nobody to fetch the log from, so it
-//! gives up the records instead. It keeps those that are provably intact and grant no access, because the damaged one may
-//! have revoked any of the others.
+//! The table `chat` has what is not in the log, such as retractions, guests and hooks. If a bit flips there, any other
+//! member gives up its store and fetches everything again. A sole voter has nobody to fetch the log from, so it gives
+//! up the records instead.
+//!
+//! It keeps those that are provably intact and grant no access. Even an intact hook must go, for example, because the
+//! damaged record may be the one that revoked it.
 
 use std::fs;
 
@@ -34,6 +37,7 @@ pub(super) fn is_sole_voter(connection: &Connection) -> columns::Result<bool> {
 pub(super) fn rebuild(connection: &Connection) -> columns::Result<Vec<Record>> {
     let mut readable = Vec::new();
     let mut intact = Vec::new();
+    // The index may be what is damaged, so this reads the table itself, as far as that is possible.
     let mut statement = connection.prepare("SELECT kind, key, value, rowid FROM chat NOT INDEXED ORDER BY rowid")?;
     let mut rows = statement.query([])?;
     while let Ok(Some(row)) = rows.next() {

@@ -1,4 +1,9 @@
-//! The tables, version by version, and the settings of the database.
+//! Creates and migrates the tables, and sets up each connection to SQLite.
+//!
+//! A directory of any release must open, and a member must be able to go back to the previous release. So the schema
+//! changes in two ways. A new *version* makes earlier releases refuse the database, and is for data that they would
+//! misread. An *addition* is a table or an index that they can ignore, and leaves the version as it is. A database of
+//! version 2, for example, gets steps 3 and 4 and the additions when it is opened.
 //!
 //! With a write-ahead log and `synchronous = FULL`, a commit needs one `fdatasync`: SQLite appends the changed pages to
 //! the log, and syncs the log. (The rollback journal needs three or four: journal, its header, database, directory.)
@@ -28,7 +33,7 @@ pub(super) const STEPS: &[&str] = &[
 /// The version of a store with a charter, and the step to it. Other stores keep the version of the last of [`STEPS`].
 pub(super) const CHARTERED: (i64, &str) = (5, include_str!("schema/5.sql"));
 
-/// The version of a store whose log has reached level 2. Its tables are those of [`CHARTERED`].
+/// The version of a store whose log has reached level 2 of the group's rules. Its tables are those of [`CHARTERED`].
 pub(super) const LEVEL_2: i64 = 6;
 
 /// The same for level 3.
@@ -76,7 +81,8 @@ fn connect_with(path: &Path, flags: OpenFlags) -> Result<Connection> {
     // The file may come from elsewhere. SQLite must run no code from its schema, and must check the sizes in its pages.
     connection.pragma_update(None, "trusted_schema", false)?;
     connection.pragma_update(None, "cell_size_check", true)?;
-    // On macOS a plain fsync leaves the data in the drive's cache. This covers checkpoints too, and other systems ignore it.
+    // On macOS a plain fsync leaves the data in the drive's cache. This covers checkpoints too, and other systems
+    // ignore it.
     connection.pragma_update(None, "fullfsync", true)?;
     set_secure_delete(&connection, true)?;
     Ok(connection)
@@ -101,8 +107,8 @@ pub(super) fn set_synchronous(connection: &Connection, full: bool) -> Result<()>
     connection.pragma_update(None, "synchronous", if full { "FULL" } else { "NORMAL" })
 }
 
-/// Sets whether freed pages are overwritten, which costs a write for each. They are from the start, because any text may
-/// be retracted later. Pages that are written anyway are always cleared of deleted rows.
+/// Sets whether freed pages are overwritten, which costs a write for each. They are from the start, because any text
+/// may be retracted later. Pages that are written anyway are always cleared of deleted rows.
 pub(super) fn set_secure_delete(connection: &Connection, full: bool) -> Result<()> {
     connection.pragma_update(None, "secure_delete", if full { "ON" } else { "FAST" })
 }
@@ -133,7 +139,8 @@ pub(super) fn check(connection: &Connection, pragma: &str) -> columns::Result<()
     if found == "ok" { Ok(()) } else { Err(Unread::Damaged(found.replace('\n', " "))) }
 }
 
-/// Takes the missing steps, then calls `fill`, all in one transaction.
+/// Takes the missing steps, then calls `fill`, all in one transaction. If `fill` fails, nothing has changed, so the
+/// earlier release can still open the database.
 pub(super) fn migrate<T, E: From<rusqlite::Error>>(
     connection: &mut Connection,
     steps: &[&str],
@@ -144,6 +151,7 @@ pub(super) fn migrate<T, E: From<rusqlite::Error>>(
     for step in steps.iter().skip(from) {
         transaction.execute_batch(step)?;
     }
+    // A charter or a level may have raised the version beyond the last step, and it must not fall.
     transaction.pragma_update(None, "user_version", Unsigned(steps.len().max(from) as u64))?;
     transaction.pragma_update(None, "application_id", APPLICATION_ID)?;
     let filled = fill(&transaction)?;

@@ -1,8 +1,11 @@
 //! Removes deleted text from the database's files, in the writer's spare moments.
 //!
-//! After a commit has deleted a text, old versions of its pages are still in the database or in the write-ahead log. A
-//! *scrub* copies the new versions into the database, and empties the log. After an erasure, a
-//! [sweep](crate::slack) of the database follows. It takes many short steps, and waiting batches go between them.
+//! After a commit has deleted a private message, old versions of its pages are still in the database or in the
+//! write-ahead log. They would stay until megabytes of other writes have followed, which on a quiet member can take
+//! months. So a few seconds later, a *scrub* copies the new versions into the database, and empties the log.
+//!
+//! After a retracted message is erased, a [sweep](crate::slack) follows, which overwrites the copies that SQLite leaves
+//! in the unused parts of pages. It takes many short steps, and waiting batches go between them.
 
 use std::fs::{self, File};
 use std::path::Path;
@@ -24,6 +27,7 @@ const SHORT_DELAY: Duration = Duration::from_secs(1);
 /// The work that is due.
 #[derive(Debug, Default)]
 pub(super) struct Scrubbing {
+    /// The time of the next scrub, if one is needed.
     scrub_at: Option<Instant>,
     /// True if a sweep must begin after the next scrub, or when the present sweep has ended.
     needs_sweep: bool,
@@ -63,6 +67,7 @@ impl Scrubbing {
     /// Takes the step that is due.
     pub(super) fn step(&mut self, target: Target<'_>, now: Instant) -> rusqlite::Result<()> {
         if self.scrub_at.is_some_and(|at| at <= now) {
+            // This is the time of the next attempt, in case a reader or an error prevents this one.
             self.scrub_at = Some(now + SHORT_DELAY);
             if target.database.scrub()? {
                 self.scrub_at = None;
@@ -71,9 +76,11 @@ impl Scrubbing {
             return Ok(());
         }
         let Some((sweep, at)) = &mut self.sweep else { return Ok(()) };
+        // The same goes for a step of the sweep.
         *at = now + SHORT_DELAY;
         let swept = if sweep.is_searching() { Some(sweep.search(target.file)) } else { clear(sweep, target)? };
         match swept {
+            // The step must wait for a reader or another program.
             None => return Ok(()),
             Some(Ok(())) if !sweep.is_done() => {
                 *at = now;
@@ -86,6 +93,7 @@ impl Scrubbing {
             }
         }
         self.sweep = None;
+        // Another erasure has come meanwhile, perhaps in pages that this sweep had passed.
         if self.needs_sweep {
             self.scrub_at.get_or_insert(now);
         }

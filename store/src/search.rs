@@ -1,13 +1,19 @@
-//! Full text search over confirmed lines, in a database of its own.
+//! Finds the confirmed messages that contain some words, without reading the whole history.
 //!
-//! `search.db` is derived from the history, and a person may delete it at any time. It is separate from `history.db`
-//! because a database has only one writer. Indexing therefore never delays a batch, and confirmations never wait for a
-//! sync of the index. Each search first indexes the lines confirmed since the last one, so lines cost nothing until the
-//! first search.
+//! A full-text index (SQLite's FTS5) maps each word to the messages that have it. Suppose that Ana searches for
+//! `disk full`, when the index covers the log up to 900 and the log is decided up to 950. The search first indexes
+//! those 50 entries, then asks the index for candidates, and reads them from the history. So messages cost nothing
+//! until the first search.
 //!
-//! The index contains words that `words.rs` has already split and folded. The same rule applies to search texts, and to
-//! searches in memory. SQLite gets only letters and digits of a person's input, each word in quotes. It cannot mistake
-//! them for operators.
+//! The index is a database of its own, `search.db`, because a database has only one writer. Indexing therefore never
+//! delays a batch, and confirmations never wait for a sync of the index. It is derived from the history, so a person
+//! may delete it at any time, and the remedy for any failure of it is to build another.
+//!
+//! The index must also lose the words of messages that expire or are erased. It keeps no texts, and has to be told
+//! which words to remove. So that happens first, while the history still has them.
+//!
+//! [`Words`] splits and folds the words, by the same rule for messages, search texts and searches in memory. SQLite
+//! gets only letters and digits of a person's input, each word in quotes, so it cannot mistake them for operators.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
@@ -39,7 +45,8 @@ const VERSION: i64 = 3;
 /// The most lines that one transaction indexes: enough for speed, and few enough not to delay the closing of the store.
 const CHUNK: usize = 5_000;
 
-/// The most entries whose words are erased one by one, which takes seconds. If more expire at once, the index is emptied.
+/// The most entries whose words are erased one by one, which takes seconds. If more expire at once, the index is
+/// emptied.
 const MAX_ERASED: u64 = 20_000;
 
 const TABLES: &str = "
@@ -57,6 +64,7 @@ const TABLES: &str = "
 pub(super) struct Searcher {
     /// The path of the index.
     pub(super) path: PathBuf,
+    /// Shows whether the directory is still this store's. If not, the file at `path` must be left alone.
     pub(super) footing: Footing,
     /// The peer whose history is indexed. The store rebuilds an index of another peer.
     pub(super) peer: PeerId,
@@ -67,6 +75,7 @@ pub(super) struct Searcher {
     pub(super) index: Option<Connection>,
     /// The messages that the writer is about to erase, and that must not be indexed meanwhile.
     pub(super) erasing: BTreeSet<MessageId>,
+    /// The running hashes that earlier erasures have computed.
     pub(super) hashes: Hashes,
     /// True once the store is closing. A long indexing run then stops early.
     pub(super) ending: Arc<AtomicBool>,
@@ -174,6 +183,7 @@ impl Searcher {
         create(Path::new(":memory:"), self.peer)
     }
 
+    /// Opens the index if necessary, brings it up to date, and searches it.
     fn indexed(&mut self, query: &Query<'_>) -> Result<Page, Failure> {
         if self.index.is_none() {
             let opened = match self.footing.check() {
@@ -195,6 +205,7 @@ impl Searcher {
     }
 }
 
+/// The reasons why a search fails. An index that fails is replaced, while a failure of the history may be damage.
 #[derive(Debug)]
 enum Failure {
     Index(rusqlite::Error),
@@ -237,6 +248,7 @@ fn create(path: &Path, peer: PeerId) -> rusqlite::Result<Connection> {
     Ok(connection)
 }
 
+/// Records whose history is indexed, in which [`edition`] (`cuts`), and up to which entry.
 fn cover(connection: &Connection, peer: PeerId, cuts: u64, upto: u64) -> rusqlite::Result<()> {
     let mut statement =
         connection.prepare_cached("INSERT OR REPLACE INTO covered (one, peer, cuts, upto) VALUES (1, ?, ?, ?)")?;
@@ -287,6 +299,7 @@ fn covered(index: &Connection, peer: PeerId, cuts: u64) -> rusqlite::Result<u64>
     Ok(0)
 }
 
+/// Indexes up to [`CHUNK`] lines in one transaction, and returns the place up to which the index is then complete.
 fn update_chunk(
     index: &mut Connection,
     history: &Connection,
@@ -316,6 +329,7 @@ fn update_chunk(
             add.execute(params![Unsigned(place), tokens(&text)]).map_err(Failure::Index)?;
         }
         taken += 1;
+        // The query has reached its limit, so the range may have more lines.
         if taken == CHUNK {
             upto = place;
         }
@@ -401,7 +415,8 @@ fn tokens(text: &str) -> String {
     Words::of(text).iter().collect::<Vec<_>>().join(" ")
 }
 
-/// Looks at the lines that have all the pattern's words, the newest first. The index knows neither their order nor authors.
+/// Looks at the lines that have all the pattern's words, the newest first. The index knows neither their order nor
+/// authors.
 fn find(index: &Connection, history: &Connection, query: &Query<'_>) -> Result<Page, Failure> {
     let term = |(word, is_prefix)| format!("\"{word}\"{}", if is_prefix { "*" } else { "" });
     let terms: Vec<_> = query.pattern.terms().into_iter().map(term).collect();

@@ -1,8 +1,9 @@
-//! Shortages: the system gives this process too few threads or too few open files.
+//! Recognises when the system gives this process too few threads or open files, and says which limit to raise.
 //!
-//! The runtime panics if it gets no thread, and SQLite does not say why it cannot open a file. A program therefore
-//! [checks](Shortage::check) the limits before it starts a member. After an error, this module tests for a shortage
-//! before the program blames anything else.
+//! Under `ulimit -n 20`, for example, SQLite only reports that it cannot open a file, which looks like a fault of the
+//! data directory. And the runtime panics if it gets no thread. A program therefore [checks](Shortage::check) the
+//! limits before it starts a member. After an error, this module tests for a shortage before the program blames
+//! anything else.
 
 use std::fs::File;
 use std::io;
@@ -52,6 +53,7 @@ impl Shortage {
         // The limit of threads includes those of all programs of this user, so only an attempt shows the truth.
         let gate = Mutex::new(());
         thread::scope(|scope| {
+            // Each thread waits for this lock, so that all of them exist at the same time.
             let _all_wait = gate.lock();
             let wait = || drop(gate.lock());
             (0..THREADS).try_for_each(|_| thread::Builder::new().spawn_scoped(scope, wait).map(drop))

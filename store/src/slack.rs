@@ -71,6 +71,7 @@ impl Sweep {
     /// Searches the next part of the file. It may be in use.
     pub(super) fn search(&mut self, file: &File) -> io::Result<()> {
         let start = if self.left.start == LOCK_PAGE { LOCK_PAGE + self.page_bytes } else { self.left.start };
+        // Steps end at multiples of their size, so one of them begins exactly at the lock page.
         let end = (start + 1).next_multiple_of(STEP_BYTES).min(self.left.end).max(start);
         let bytes = read(file, start..end)?;
         let offsets = (start..end).step_by(self.page_bytes as usize);
@@ -111,12 +112,15 @@ impl Sweep {
 fn used_slack(page: &[u8]) -> Option<Range<usize>> {
     let number_at = |offset: usize| Some(usize::from(u16::from_be_bytes(*page.get(offset..)?.first_chunk()?)));
     let header_bytes = match page.first()? {
+        // These are the interior pages of indexes and tables.
         2 | 5 => 12,
+        // These are their leaves.
         10 | 13 => 8,
         _ => return None,
     };
     let row_count = number_at(3)?;
     let start = header_bytes + 2 * row_count;
+    // The header says where the rows begin, and writes 65,536 as 0.
     let end = match number_at(5)? {
         0 => 1 << 16,
         end => end,

@@ -1,7 +1,14 @@
-//! Snapshots as bytes (pure).
+//! Encodes the log's snapshots as bytes. This module does no I/O.
 //!
-//! The application's state is not included, because it has a column of its own. The bytes consist of several pieces,
-//! because the encoding that peers share is limited to the length of a message.
+//! A snapshot stands for all entries up to an index, so that a start need not read them. It includes a deduplication
+//! table with a row for each run of a sender (a *session*). That table can outgrow the encoding that peers share, which
+//! is limited to the length of a message. So the bytes consist of several pieces, each after its length:
+//!
+//! ```text
+//! | length | head | length | up to 8,192 sessions | length | more sessions | ...
+//! ```
+//!
+//! The application's state is not included, because it has a column of its own.
 
 use bytes::Bytes;
 use history::{Applied, Config, Lineage, Regime, RunningHash, SessionRow, Snapshot};
@@ -40,9 +47,11 @@ pub(super) fn decode(mut bytes: &[u8], state: Bytes, regime: Option<Regime<PeerI
     }
     let applied = Applied::from_rows(floor, rows);
     let snapshot = Snapshot { index, hash, lineage, config, config_index, applied, state };
+    // Bytes that are cut off between two pieces decode without an error, so only the count reveals that.
     (snapshot.applied.len() as u64 == count).then_some(snapshot)
 }
 
+/// Decodes the first piece, in its present form or in that of older versions.
 fn head(bytes: &[u8], regime: Option<Regime<PeerId>>) -> Option<Head> {
     if let Ok(head) = overlay::decode::<Head>(bytes) {
         return Some(head);
@@ -60,6 +69,7 @@ fn push(bytes: &mut Vec<u8>, piece: &[u8]) {
     bytes.extend(piece);
 }
 
+/// Takes the next piece off the front of the bytes.
 fn pop<'a>(bytes: &mut &'a [u8]) -> Option<&'a [u8]> {
     let (length, rest) = bytes.split_first_chunk()?;
     let (piece, rest) = rest.split_at_checked(usize::try_from(u32::from_be_bytes(*length)).ok()?)?;

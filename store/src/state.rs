@@ -1,7 +1,16 @@
-//! Snapshots of an application's state, as files in the folder `state` of a data directory.
+//! Keeps snapshots of an application's state, as files in the folder `state` of a data directory.
 //!
-//! A file has a mark, the [`Position`] after its length, the application's bytes, and a BLAKE3 hash of all that. It is
-//! named by the index and running hash of its position. Every function here waits for the disk.
+//! A replicated state machine builds its state by applying the log. With a snapshot of the state at entry 5,000, a
+//! restart applies only the later entries, and the earlier ones can be deleted. The snapshot may then be the only copy,
+//! so a crash must never leave half of one. It is written as a [`Draft`], and [`States::publish`] syncs, checks and
+//! renames that before it deletes the previous snapshot.
+//!
+//! ```text
+//! | "folkmoot state 1\n" | length (1 byte) | position | application's bytes | BLAKE3 hash of all that |
+//! ```
+//!
+//! A file is named by the index and running hash of its [`Position`] in the log. Every function here waits for the
+//! disk.
 
 use std::fs::{self, File};
 use std::io::{self, BufReader, BufWriter, Read, Seek as _, SeekFrom, Write};
@@ -127,6 +136,7 @@ impl States {
         sync_file(&draft.file)?;
         let state = StateFile::verify(draft.file.try_clone()?)?;
         let hash = u64::from_be_bytes(*state.position.hash().bytes().first_chunk().expect("a hash has 32 bytes"));
+        // The index is padded with zeros, so that the names sort by it.
         let path = self.0.join(format!("{:020}-{hash:016x}.snapshot", state.position.index()));
         fs::rename(&draft.path, &path)?;
         sync_directory(&self.0)?;
@@ -138,6 +148,7 @@ impl States {
         Ok(state)
     }
 
+    /// Returns the files with an extension, sorted by name.
     fn paths(&self, extension: &str) -> io::Result<Vec<PathBuf>> {
         let mut paths: Vec<_> = match fs::read_dir(&self.0) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
@@ -199,6 +210,7 @@ pub(super) fn check(file: &mut (impl Read + io::Seek), size: u64) -> io::Result<
     hasher.update_reader(file.take(hashed))?;
     file.read_exact(&mut stored)?;
     file.rewind()?;
+    // The length of the position is one byte, so the head ends within 256 bytes after the mark.
     file.take(hashed.min(MARK.len() as u64 + 256)).read_to_end(&mut head)?;
     let position = || {
         let (length, rest) = head.strip_prefix(MARK)?.split_first()?;

@@ -1,4 +1,14 @@
-//! The handle of an open data directory, which starts its threads and passes requests to them.
+//! Lets a member's event loop use its data directory without waiting for the disk.
+//!
+//! Every call into SQLite blocks, and a loop that blocked would miss its heartbeats. So [`Store::open`] starts threads,
+//! and [`Store`] only passes work to them:
+//!
+//! - A write goes through [`Store::submit`], which returns at once. An [`Event::Written`] later names the batch's
+//!   ticket.
+//! - A read such as [`Store::lines`] returns a future, which the thread that reads resolves.
+//! - A search has yet another thread, so that a slow one does not delay a peer that is catching up.
+//!
+//! In the names here, a *line* is a chat message, and an *entry* is any item of the log, including those.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
@@ -54,6 +64,7 @@ pub struct Store {
     searcher: Worker<Searcher>,
     audits: Audits,
     damage: Arc<Findings>,
+    /// True once the store is closing, which makes the threads that only read stop early.
     ending: Arc<AtomicBool>,
     /// A channel that closes when the writer ends.
     ended: Receiver<()>,
@@ -102,6 +113,8 @@ impl Store {
         let connect = || schema::connect_to_read(&files.history());
         let (sender, events) = async_channel::bounded(MAX_EVENTS);
         let (ended_sender, ended) = async_channel::bounded(1);
+        // Nothing is sent on this channel. Each thread that reads holds a sender, so the writer can wait until all have
+        // closed their connections.
         let (open, readers) = async_channel::bounded(1);
         let damage = Damage { note: files.damaged(), events: sender.clone(), found: Arc::default() };
         let queue = Arc::new(Queue::new(database.log.bounds));
@@ -185,8 +198,9 @@ impl Store {
         self.queue.sample(Instant::now())
     }
 
-    /// Checks the whole directory, which takes seconds for a million entries. A long check is not repeated at once. The same
-    /// check runs slowly in the background. See [`damage`](Self::damage) and [`audit_report`](Self::audit_report) afterwards.
+    /// Checks the whole directory, which takes seconds for a million entries. A long check is not repeated at once. The
+    /// same check runs slowly in the background. See [`damage`](Self::damage) and [`audit_report`](Self::audit_report)
+    /// afterwards.
     pub fn audit(&self) -> impl Future<Output = ()> + Send + use<> {
         self.audits.request().map(drop)
     }
@@ -201,7 +215,8 @@ impl Store {
         self.damage.first.get().map(String::as_str)
     }
 
-    /// Treats damage that a read finds like that of an audit, so the caller decides when to [quarantine](Self::quarantine).
+    /// Treats damage that a read finds like that of an audit, so the caller decides when to
+    /// [quarantine](Self::quarantine).
     pub fn tolerate_damage(&self) {
         self.damage.is_tolerated.store(true, Ordering::Relaxed);
     }
@@ -232,7 +247,7 @@ impl Store {
         self.charter.as_ref()
     }
 
-    /// Returns what a member of a group with fixed voters needs beside the log.
+    /// Returns the work beside the log's batches, such as storing the group's records and deleting old entries.
     pub fn upkeep(&self) -> Upkeep<'_> {
         Upkeep { queue: &self.queue, reader: &self.reader, searcher: &self.searcher }
     }
@@ -282,7 +297,7 @@ impl Store {
         self.reader.ask(move |reader| reader.damage.note(messages::annotations(&reader.connection, messages)))
     }
 
-    /// Returns a message, which may be stranded. It reads the log from its end, on the thread that searches.
+    /// Returns a message by its id, even if it is [stranded](Displaced::stranded).
     ///
     /// # Errors
     ///

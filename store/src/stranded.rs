@@ -1,4 +1,9 @@
-//! The search among displaced messages that the log has not taken back.
+//! Finds messages that are still on this disk, but no longer in the history.
+//!
+//! When two histories merge, the confirmed messages of the losing one leave the log, and their texts go into the table
+//! `former`. Until they are confirmed again, which may never happen, they are *stranded*. If Ana's message is among
+//! them, a search at her member should still find it. The search index covers only the log, so this module scans the
+//! table instead.
 
 use group::{HistoryError, Line, Message, Name, Page, Pattern, Timestamp};
 use history::MessageId;

@@ -1,4 +1,7 @@
-//! The times that the disk takes, for metrics (pure).
+//! Counts how long transactions take, as a histogram for the metrics. This module does no I/O.
+//!
+//! A slow disk delays every confirmation, and a histogram shows that early. A transaction of 3 ms, for example, counts
+//! in the class above 2 ms and up to 5 ms, and in no other.
 
 use std::time::Duration;
 

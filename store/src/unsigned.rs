@@ -1,4 +1,8 @@
-//! Unsigned numbers in SQL. rusqlite converts them by default up to 0.37, and later only with a feature that 0.37 lacks.
+//! Passes `u64` to and from SQLite, whose numbers are signed.
+//!
+//! rusqlite does that by default up to 0.37, and later only with a feature that 0.37 lacks. A program can link only one
+//! SQLite, so this library accepts a range of versions, and converts the numbers itself. A value that does not fit,
+//! such as -1 in a column of indexes, is an error and does not wrap around.
 
 use rusqlite::types::{FromSql, FromSqlError, FromSqlResult, ToSqlOutput, ValueRef};
 use rusqlite::{Error, Result, Row, ToSql};

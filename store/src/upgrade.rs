@@ -1,4 +1,11 @@
-//! The record of how far a group without fixed voters is on its way to level 4.
+//! Stores how far a group without fixed voters is on its way to level 4.
+//!
+//! The *level* is the version of the rules that a group follows. Level 4 allows erasing a retracted text, but shuts
+//! version 0.1.6 out. So such a group rises only once somebody needs that, and every member that it knows runs a later
+//! version. If Ben's laptop was last seen with 0.1.6, for example, the rise waits for him.
+//!
+//! The level is not in the log, so that it needs no quorum. Each member therefore stores it here, together with whether
+//! a rise is wanted, and the versions with which the other members were last seen.
 
 use group::service::UpgradeRecord;
 use rusqlite::{Connection, OptionalExtension as _, params};
@@ -14,6 +21,7 @@ pub(super) fn write(connection: &Connection, record: &UpgradeRecord) -> rusqlite
     charter::raise_level(connection, record.level)
 }
 
+/// Returns `None` if no record has been stored.
 pub(super) fn read(connection: &Connection) -> columns::Result<Option<UpgradeRecord>> {
     // The backups and directories of earlier releases lack the table.
     if !connection.table_exists(None, "upgrade")? {

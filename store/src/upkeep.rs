@@ -1,4 +1,12 @@
-//! The store's work for a group with fixed voters: its charter, and the deletion of old entries.
+//! Offers the store's work beside the log's batches: saving the group's small records, and deleting old entries.
+//!
+//! A deletion under `--keep` involves all three threads of the store, so the caller takes it step by step:
+//!
+//! 1. [`Upkeep::review`] names the oldest part of the history, if that has expired.
+//! 2. [`Upkeep::unindex`] takes its words out of the search index, which needs the texts for that.
+//! 3. [`Upkeep::delete`] removes its rows.
+//!
+//! A peer may later ask for those entries, and [`Upkeep::continuation`] then returns the snapshot that stands for them.
 
 use futures::FutureExt as _;
 use group::HistoryError;
@@ -14,8 +22,8 @@ use super::retention::{self, Expired, Keep};
 use super::search::Searcher;
 use super::worker::Worker;
 
-/// See [`Store::upkeep`](crate::Store::upkeep). Each write goes with the next batch and waits for the disk. It resolves to
-/// the decided length there, or to `None` if the store was closed first.
+/// See [`Store::upkeep`](crate::Store::upkeep). Each write goes with the next batch. One that returns a future waits
+/// for the disk, and resolves to the decided length there, or to `None` if the store was closed first.
 #[derive(Clone, Copy)]
 pub struct Upkeep<'a> {
     pub(super) queue: &'a Queue,
@@ -33,17 +41,19 @@ pub enum Continuation {
 }
 
 impl Upkeep<'_> {
-    /// Writes the charter. From then on, version 0.1.0 refuses the directory.
+    /// Writes the charter, which names the founders of a group with fixed voters. From then on, version 0.1.0 refuses
+    /// the directory.
     pub fn save_charter(self, charter: Charter) -> impl Future<Output = Option<u64>> + Send + use<> {
         self.write(Chore::Charter(charter))
     }
 
-    /// Writes the origin of a group without fixed voters.
+    /// Writes the origin, which tells a restored group without fixed voters from its original.
     pub fn save_origin(self, origin: Origin) -> impl Future<Output = Option<u64>> + Send + use<> {
         self.write(Chore::Origin(origin))
     }
 
-    /// Writes the member's record as a witness. Unlike the other writes, it does not wait for the disk by itself.
+    /// Writes what the member knows of the voters' commit counts, and whether it may have lost commits itself. This
+    /// goes with the next batch, and does not wait for the disk by itself.
     pub fn save_witness(self, record: WitnessRecord) {
         self.queue.put_latest(Chore::Witness(record));
     }
@@ -53,8 +63,8 @@ impl Upkeep<'_> {
         self.queue.put_latest(Chore::Observers(observers));
     }
 
-    /// Replaces the record of the way to level 4, together with the next batch. Once that level is stored, version 0.1.6
-    /// refuses the directory.
+    /// Replaces the record of the way to level 4, together with the next batch. Once that level is stored, version
+    /// 0.1.6 refuses the directory.
     pub fn save_upgrade(self, record: UpgradeRecord) {
         self.queue.put_latest(Chore::Upgrade(record));
     }
@@ -69,7 +79,8 @@ impl Upkeep<'_> {
         self.write(Chore::Sync)
     }
 
-    /// Notes that this run deletes old messages. The run before may have been killed before it had cleared its files of some.
+    /// Notes that this run deletes old messages. The run before may have been killed before it had cleared its files of
+    /// some.
     pub fn note_limit(self) -> impl Future<Output = Option<u64>> + Send + use<> {
         self.write(Chore::Limit)
     }
@@ -94,6 +105,8 @@ impl Upkeep<'_> {
     pub fn continuation(self, after: u64) -> impl Future<Output = Result<Continuation, HistoryError>> + Send + use<> {
         self.reader.ask(move |reader| {
             let entries = reader.entries_after(after, MAX_MESSAGE_ENTRIES, MAX_MESSAGE_BYTES)?;
+            // The snapshot is the one at which the log begins. With the latest one, a newcomer would get almost no
+            // chat.
             if entries.is_empty()
                 && let Some(start) = reader.damage.note(columns::start_after(&mut reader.connection, after))?
             {

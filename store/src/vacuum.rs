@@ -25,10 +25,12 @@ pub(super) fn note_clean(connection: &Connection, run: Incarnation) -> Result<()
 
 /// Notes that pages are freed without being overwritten.
 pub(super) fn note_unclean(connection: &Connection) -> Result<()> {
+    // Without the row, the next start rewrites the database.
     connection.execute("DELETE FROM overwritten", []).map(drop)
 }
 
-/// Rewrites the database. If that fails, as on a full disk, the member runs without it and tries again at its next start.
+/// Rewrites the database. If that fails, as on a full disk, the member runs without it and tries again at its next
+/// start.
 pub(super) fn clean(connection: &Connection, run: Incarnation) {
     info!("rewriting history.db once, so that its free pages keep no deleted text");
     let cleaned = connection.execute_batch("VACUUM").and_then(|()| note_clean(connection, run));

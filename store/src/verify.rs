@@ -1,4 +1,10 @@
-//! Checks of everything that a database holds. A start checks only what it loads.
+//! Checks every checksum in a database.
+//!
+//! A start checks only what it loads, so a flipped bit in an entry before the latest snapshot would go unnoticed. The
+//! check of a backup therefore calls [`all`]. The audit of a running store must keep its transactions short, so it
+//! calls [`beside_entries`] once, and then [`entries_after`] for about a megabyte at a time.
+//!
+//! The functions that read rows also compare their checksums. That is why this module reads values, and drops them.
 
 use rusqlite::Connection;
 
@@ -40,10 +46,11 @@ pub(super) fn beside_entries(connection: &Connection) -> Result<()> {
     Ok(())
 }
 
-/// Checks some of the entries after an index, and returns the last of them, or `None` at the end of the log. The log may
-/// change between two calls, but not during one.
+/// Checks some of the entries after an index, and returns the last of them, or `None` at the end of the log. The log
+/// may change between two calls, but not during one.
 pub(super) fn entries_after(connection: &Connection, index: u64) -> Result<Option<u64>> {
     let bounds = columns::log(connection)?.bounds;
+    // The rows before the start of the log may have gaps. Within the log, a missing row is damage.
     if let Some(last) = archive::rows_after(connection, index, bounds.base, STEP_BYTES)?.last() {
         return Ok(Some(last.index.number()));
     }

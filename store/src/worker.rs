@@ -1,4 +1,8 @@
-//! A thread that answers requests one by one, apart from the thread that writes.
+//! Runs blocking reads on a thread of their own, and returns their results as futures.
+//!
+//! SQLite blocks, and the member's event loop must not. So a [`Worker`] owns some state, such as a connection, and runs
+//! the closures that callers send to it, one by one. In `worker.ask(|reader| reader.lines(None, 50)).await`, the query
+//! runs on the worker's thread, and the caller's is free meanwhile.
 
 use std::fmt;
 use std::io;
@@ -26,8 +30,8 @@ pub(super) struct Worker<T> {
 }
 
 impl<T: Send + 'static> Worker<T> {
-    /// Starts the thread, which owns the state `state`. Once `ending` is set, it answers no more requests. The thread
-    /// drops `open` after it has closed that state.
+    /// Starts the thread, which owns `state`. Once `ending` is set, it answers no more requests. The thread drops
+    /// `open` after it has closed that state.
     pub(super) fn start(name: &str, mut state: T, ending: Arc<AtomicBool>, open: Sender<()>) -> io::Result<Self> {
         let (jobs, waiting) = sync_channel::<Job<T>>(MAX_WAITING);
         let answer = move || {

@@ -1,4 +1,13 @@
-//! The thread that writes. It writes all waiting batches in one transaction, with one sync.
+//! Runs the only thread that writes to the database, and keeps trying when the disk fails.
+//!
+//! Usually it takes all waiting batches, writes them in one transaction with one sync, and emits [`Event::Written`].
+//!
+//! Now suppose that the disk is full. The batches cannot be dropped, because later ones build on them. So the writer
+//! emits [`Event::WriteFailed`], and repeats the write with growing pauses. When somebody has made room, it emits
+//! [`Event::Recovered`] and goes on, and nothing is lost. Only damage or the closing of the store makes it give up.
+//!
+//! Between commits, it also makes the *checkpoints*, which copy SQLite's write-ahead log into the database, and removes
+//! deleted text from the files.
 
 use std::fs::{self, File};
 use std::path::PathBuf;
@@ -33,12 +42,15 @@ const MAX_HELD_BYTES: u64 = 6 << 20;
 /// The state of the thread.
 pub(super) struct Writer {
     pub(super) database: Database,
-    /// The handle of the database for the audit and the sweep, which must not be closed before the last connection.
+    /// The database's file, for the audit and the sweep. Closing it releases SQLite's locks, so it must outlive the
+    /// last connection.
     pub(super) history: Arc<File>,
     /// The absolute path of the write-ahead log.
     pub(super) write_ahead_log: PathBuf,
     pub(super) damage: Damage,
+    /// The file that counts the synced commits, by which the next start notices if some are lost.
     pub(super) mark: HighWaterFile,
+    /// Shows whether the paths still lead to the files that are being written.
     pub(super) footing: Footing,
     pub(super) queue: Arc<Queue>,
     pub(super) events: Sender<Event>,
@@ -51,7 +63,7 @@ pub(super) struct Writer {
     pub(super) max_pages: Arc<std::sync::atomic::AtomicU32>,
 }
 
-/// Emits an event if the thread panics.
+/// Emits an event if the thread panics. Otherwise the application would wait for its writes for ever, without a reason.
 struct Panicked(Sender<Event>);
 
 impl Drop for Panicked {
@@ -78,6 +90,7 @@ impl Writer {
             drop(ended);
         };
         let spawned = thread::Builder::new().name("store-write".into()).spawn(run);
+        // Nobody else would end the mark's thread.
         if spawned.is_err() {
             mark.close();
         }
@@ -222,6 +235,7 @@ impl Writer {
         if self.database.rewrite()? { Ok(()) } else { Err(busy()) }
     }
 
+    /// Tries once to write the batches.
     fn attempt(&mut self, batches: &[Batch]) -> rusqlite::Result<()> {
         #[cfg(test)]
         self.limit_pages()?;
@@ -230,7 +244,7 @@ impl Writer {
         let is_synced = self.database.commit(batches)?;
         if is_synced {
             self.queue.note_synced(began.elapsed(), self.database.log.commits);
-            // The mark is only a second witness, and may be behind.
+            // A mark that is behind does no harm, so this failure does not fail the commit.
             if let Err(error) = self.mark.write(self.database.log.commits) {
                 tracing::debug!(%error, "the mark beside the database was not written");
             }
@@ -254,8 +268,8 @@ fn busy() -> rusqlite::Error {
     rusqlite::Error::SqliteFailure(rusqlite::ffi::Error::new(rusqlite::ffi::SQLITE_BUSY), None)
 }
 
-/// Returns false if an error certainly was no failed sync, after which the system forgets what is not on disk yet. SQLite
-/// reports a sync that fails for lack of room as an I/O error, and not as a full disk.
+/// Returns false if an error certainly was no failed sync, after which the system forgets what is not on disk yet.
+/// SQLite reports a sync that fails for lack of room as an I/O error, and not as a full disk.
 fn may_leave_gaps(error: &rusqlite::Error) -> bool {
     use rusqlite::ErrorCode::{DatabaseBusy, DatabaseLocked, DiskFull};
     let Some(error) = error.sqlite_error() else { return true };

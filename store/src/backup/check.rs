@@ -1,4 +1,8 @@
-//! The verification of a backup, which reads all of it and writes nothing.
+//! Finds out whether a file can be restored, before anybody depends on it.
+//!
+//! A backup may have been cut short by a failed copy, be still compressed, or be a member's live `history.db` that was
+//! copied by mistake. Each case needs another remedy, so [`check()`] tells them apart as a [`Flaw`]. It reads all of
+//! the file and writes nothing: first the header, then the tables, and then every checksum.
 
 use std::fs::File;
 use std::io::{self, Cursor, Read as _};
@@ -85,12 +89,15 @@ fn check_header(path: &Path) -> Result<(), Flaw> {
     file.take(HEADER_BYTES as u64).read_to_end(&mut header)?;
     match header.len() {
         0 => return Err(Flaw::Empty),
+        // A file that ends within the magic string is cut short, and not foreign.
         _ if !header.starts_with(MAGIC) && !MAGIC.starts_with(&header) => return Err(Flaw::Foreign),
         HEADER_BYTES => {}
         _ => return Err(Flaw::Cut(size)),
     }
+    // The offsets are those of SQLite's file format. The page size takes only two bytes.
     let word = |at: usize| u32::from_be_bytes([header[at], header[at + 1], header[at + 2], header[at + 3]]);
     let page_size = u64::from(word(16) >> 16);
+    // Both bytes are 2 in a database with a write-ahead log, as a member's is, and 1 in a backup.
     let journal_modes = [header[18], header[19]];
     let pages = u64::from(word(28));
     let version = i64::from(word(60));
@@ -126,6 +133,7 @@ fn check_tables(backup: &Connection) -> columns::Result<()> {
         let sql =
             format!("SELECT lower(concat_ws(' ', name, type, \"notnull\", pk)) FROM pragma_table_info('{table}')");
         let found = texts(backup, &sql)?;
+        // A table that an earlier release did not write may be missing. If it is there, its columns must be right.
         let is_expected = !found.is_empty() || required.contains(&table) || ADDED_TABLES.contains(&&*table);
         if is_expected && found != texts(&model, &sql)? {
             return Err(Unread::Damaged(format!("its table `{table}` is lost or altered")));
@@ -138,6 +146,7 @@ fn texts(connection: &Connection, sql: &str) -> rusqlite::Result<Vec<String>> {
     connection.prepare(sql)?.query_map([], |row| row.get(0))?.collect()
 }
 
+/// Checks that a log which does not begin at the first entry has the snapshot that stands for the earlier ones.
 fn check_first_snapshot(backup: &Connection) -> columns::Result<()> {
     let base = columns::log(backup)?.bounds.base;
     if base > 0 && columns::snapshots(backup, None)?.first().is_none_or(|first| first.index != base) {
@@ -146,6 +155,8 @@ fn check_first_snapshot(backup: &Connection) -> columns::Result<()> {
     Ok(())
 }
 
+/// Checks that the application's state can be rebuilt: from the log alone, or from a saved state that the log
+/// continues.
 fn check_state(backup: &Connection) -> columns::Result<()> {
     let lost = || Unread::Damaged("it lacks the group's keys or replicated state".into());
     if !backup.table_exists(None, "backup_state")? {

@@ -1,4 +1,7 @@
-//! What a backup holds.
+//! Summarises a backup for the person who has made it, or is about to restore it.
+//!
+//! The summary answers questions such as "when was this taken?", "does it lack old messages?" and "which hooks would
+//! work again?". It also lists the shared files that belong to the backup, because their bytes are not in the database.
 
 use std::collections::BTreeMap;
 
@@ -38,7 +41,8 @@ pub struct Contents {
     pub has_folder: Option<bool>,
     /// True if damage at the member has cost it retractions, hooks or the topic.
     pub lacks_facts: bool,
-    /// Whether a quorum vouched that it has everything confirmed before it was requested. Versions before 0.1.4 do not say.
+    /// Whether a quorum vouched that it has everything confirmed before it was requested. Versions before 0.1.4 do not
+    /// say.
     pub current: Option<bool>,
 }
 
@@ -71,6 +75,8 @@ impl Contents {
     }
 }
 
+/// Returns each file that a message in the backup refers to, unless it is withdrawn. Messages outside the log count
+/// too, because the backup may have the last copy of their files.
 fn files(backup: &Connection, last: u64, pool: &[Say], chat: &Chat) -> columns::Result<Vec<Attachment>> {
     let mut all = attachments::stranded(backup)?;
     all.extend(attachments::in_log(backup, 1..=last)?);

@@ -1,4 +1,8 @@
-//! The chat's facts on their way into a backup, and out of it.
+//! Carries the chat's facts into a backup, and out of it.
+//!
+//! A *fact* is a change that members pass to each other outside the log, such as a retraction or a revoked hook. If a
+//! backup had only the log, a restore would show a retracted message again. So the facts are copied too. They are
+//! checked first, because a restored member would spread a damaged one to its whole group.
 
 use std::fs;
 use std::path::Path;
@@ -15,8 +19,8 @@ use crate::{records, salvage};
 
 /// Copies the facts, and returns false if some are lost.
 ///
-/// Damaged facts fail the backup, since another member has sound ones. A sole voter may have nobody else, so its history
-/// is saved without them.
+/// Damaged facts fail the backup, since another member has sound ones. A sole voter may have nobody else, so its
+/// history is saved without them.
 pub(super) fn copy(directory: &Path, source: &Connection, target: &Connection) -> columns::Result<bool> {
     if !source.table_exists(None, "chat")? {
         return Ok(true);
@@ -32,7 +36,8 @@ pub(super) fn copy(directory: &Path, source: &Connection, target: &Connection) -
     Ok(!has_set_facts_aside(directory))
 }
 
-/// Adds the facts that tell the group of its restore.
+/// Adds the facts that tell the group of its restore. Members need them to recognise the accounts, hooks and alerts
+/// that date from before it.
 pub(super) fn mark_as_restored(backup: &Connection) -> columns::Result<()> {
     let chat = chat(backup)?;
     // The label has whole seconds, and its writer's clock may have been ahead. No new alert must look older than it.
@@ -50,6 +55,7 @@ pub(super) fn chat(backup: &Connection) -> rusqlite::Result<Chat> {
     Ok(Chat::new(PeerId::new(uuid::Uuid::nil()), records::read(backup)?, Instant::now()))
 }
 
+/// Returns true if the member has given up damaged facts at an earlier start, which leaves a folder behind.
 fn has_set_facts_aside(directory: &Path) -> bool {
     let mut entries = fs::read_dir(directory).into_iter().flatten().flatten();
     entries.any(|entry| entry.file_name().to_string_lossy().starts_with("damaged-facts-"))

@@ -1,4 +1,12 @@
-//! The shared files of backups, in a folder laid out like `files/` of a data directory.
+//! Keeps the shared files of backups in a folder, laid out like `files/` of a data directory.
+//!
+//! A backup's database only describes the files that people have posted. Their bytes go here, under these names:
+//!
+//! - `ID` has the content, and `ID.manifest` the list of its chunks.
+//! - `ID.expired` says that a member has deleted the file on purpose.
+//! - `ID.away` says that only a laptop that was away could have had it.
+//!
+//! Without the last two, a restore could not tell a file whose absence is expected from one that the backup has lost.
 
 use std::fs::{self, File};
 use std::io::{self, Read as _, Write as _};
@@ -54,6 +62,7 @@ impl FileFolder {
     /// See [`Absence`].
     pub fn read(&self, id: FileId) -> Result<VerifiedFile, Absence> {
         let mut bytes = Vec::new();
+        // One byte more than any file may have is enough for the check of the id to fail.
         match File::open(self.path(id, "")).and_then(|file| file.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes)) {
             Ok(_) => VerifiedFile::new(id, bytes),
             Err(error) if error.kind() != io::ErrorKind::NotFound => Err(Absence::Unreadable(error)),
@@ -107,6 +116,7 @@ impl FileFolder {
         sync_directory(&self.0)
     }
 
+    /// Writes a file under a temporary name first, so that a crash never leaves half of it at `path`.
     fn replace(&self, path: &Path, bytes: &[u8]) -> io::Result<()> {
         let partial = self.0.join(".folkmoot.part");
         let _ = fs::remove_file(&partial);

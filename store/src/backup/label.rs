@@ -1,4 +1,11 @@
-//! The table `backup`, which marks a database as a backup. Before version 0.1.3 it had only the column `taken_at`.
+//! Marks a database as a backup, and records when and how it was taken.
+//!
+//! A backup has the same tables as a member's own database. Its *label*, the single row of the table `backup`, is what
+//! tells a starting member that it needs a new identity. The label also has a checksum over the data that no other
+//! checksum protects. If a retraction's row were lost, for example, all remaining rows would still look sound.
+//!
+//! Backups of every release must stay readable, so each reader here allows for missing columns. Before version 0.1.3,
+//! the label had only `taken_at`.
 
 use group::Timestamp;
 use rusqlite::types::ValueRef;
@@ -21,7 +28,8 @@ const COVERED: [&str; 8] = [
 
 /// Labels a backup that is otherwise complete.
 pub(super) fn write(backup: &Connection, lacks_facts: bool, is_current: bool) -> Result<()> {
-    // The checksum of stored backups leaves this column out. It covers the schema, and so a generated column's value.
+    // Adding `is_current` to `COVERED` would change the checksum of stored backups. So it is a generated column, whose
+    // value is part of the schema, which the checksum covers already.
     backup.execute_batch(&format!(
         "CREATE TABLE backup (taken_at TEXT, lacks_facts INTEGER, checksum INTEGER, is_current INTEGER AS ({})) STRICT",
         u8::from(is_current)
@@ -38,6 +46,7 @@ pub(super) fn add_folder(backup: &Connection, has_folder: bool) -> columns::Resu
     Ok(seal(backup)?)
 }
 
+/// Compares the label's checksum with the backup's content. The earliest labels have none.
 pub(super) fn check(backup: &Connection) -> columns::Result<()> {
     if is_only_a_time(backup)? {
         return Ok(());
@@ -70,10 +79,12 @@ fn optional_flag(backup: &Connection, name: &str) -> Result<Option<bool>> {
     label.query_row([], |row| row.get(column))
 }
 
+/// Stores the checksum of the backup as it is now.
 fn seal(backup: &Connection) -> Result<()> {
     backup.execute("UPDATE backup SET checksum = ?", [sum(backup)?.finish()]).map(drop)
 }
 
+/// Returns true for the label of a version before 0.1.3.
 fn is_only_a_time(backup: &Connection) -> Result<bool> {
     Ok(backup.prepare("SELECT * FROM backup")?.column_count() == 1)
 }

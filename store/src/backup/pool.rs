@@ -1,8 +1,13 @@
-//! The unconfirmed chat in a backup.
+//! Copies the unconfirmed chat into a backup.
 //!
-//! Other unconfirmed writes stay out, because a restore must not carry out a stale vote or command. That can leave a hole
-//! in a session's numbers, at which a pool stops. The chat after a hole is therefore also saved as displaced: the restored
-//! member offers it to the leader as it would after a merge, and the log skips the missing numbers.
+//! Among laptops, weeks of chat can wait for a quorum in the *pool*, the table of unconfirmed writes. A backup of the
+//! log alone would lose all that. Other unconfirmed writes stay out, because a restore must not carry out a stale vote
+//! or command.
+//!
+//! That can leave a hole. Each run of a sender (a *session*) numbers its writes, and a pool stops at a missing number.
+//! Suppose that 7 is a message, 8 a vote and 9 another message: without 8, message 9 would wait for ever. So 8 and 9
+//! are also saved in the table `displaced`, 8 without its content. The restored member offers them to the leader as it
+//! would after a merge, and the log skips 8.
 
 use bytes::Bytes;
 use group::body::Body;
@@ -28,6 +33,7 @@ pub(super) fn copy(source: &Connection, target: &Connection) -> columns::Result<
         for say in session.iter().filter(|say| is_chat(say)) {
             columns::write_pool_line(target, say)?;
         }
+        // These are the writes from the first hole up to the session's last message.
         for say in session[..=last].iter().skip_while(|say| is_chat(say)) {
             displace(target, say.clone())?;
         }
@@ -35,7 +41,8 @@ pub(super) fn copy(source: &Connection, target: &Connection) -> columns::Result<
     Ok(())
 }
 
-/// Saves chat whole, and any other write without its content.
+/// Adds a write to `displaced`: chat whole, and any other without its content. The text of a message also goes into
+/// `former`, where searches find it.
 fn displace(target: &Connection, mut say: Say) -> rusqlite::Result<()> {
     let session = say.id.session.uuid().into_bytes();
     let number = say.id.number.cast_signed();

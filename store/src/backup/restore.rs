@@ -1,8 +1,13 @@
-//! Turning a backup into a data directory, completely or not at all.
+//! Turns a backup into a data directory, completely or not at all.
 //!
-//! The directory may be a mount point, so it is filled in place. Meanwhile its `history.db` is a placeholder that is no
-//! database, and that the last step replaces. After a kill, the placeholder keeps a member of any release from founding
-//! an empty group there, and tells the next restore that it may clear the directory.
+//! Suppose that a restore is killed halfway, and the service then starts. If it found no `history.db`, it would found
+//! an empty group that looks healthy. Filling another directory and renaming it is no way out, because the data
+//! directory may be a mount point. So it is filled in place:
+//!
+//! 1. [`Restore::begin`] locks it, and writes a placeholder as `history.db`. That is no database, so a member of any
+//!    release refuses to start there. It also tells the next restore that it may clear the directory.
+//! 2. The caller copies the backup to a temporary name, checks it, and adds the shared files.
+//! 3. [`Restore::finish`] renames the copy over the placeholder.
 
 use std::fs::{self, File};
 use std::io::{self, Read as _, Write as _};
@@ -122,17 +127,20 @@ impl Restore {
         inherit_owner(&self.files.lock())?;
         inherit_owner(&self.staged())?;
         sync_directory(&self.files.directory)?;
+        // Everything else is on disk by now, so a member that finds the database finds the files too.
         self.publish_staged()?;
         self.is_finished = true;
         Ok(())
     }
 
+    /// Replaces `history.db` by the staged file, atomically and durably.
     fn publish_staged(&self) -> io::Result<()> {
         sync_file(&File::options().write(true).open(self.staged())?)?;
         fs::rename(self.staged(), self.files.history())?;
         sync_directory(&self.files.directory)
     }
 
+    /// Removes the staged file and the shared files. It tries both, and returns the first error.
     fn clear(&self) -> io::Result<()> {
         let removals = [fs::remove_file(self.staged()), fs::remove_dir_all(self.shared())];
         for removal in removals {
@@ -178,6 +186,7 @@ fn make_directory(path: &Path) -> Result<bool, Unusable> {
     }
 }
 
+/// Fails if the directory holds anything but what a killed restore or a fresh file system leaves there.
 fn check_unused(files: &Files) -> Result<(), RestoreError> {
     let was_interrupted = is_placeholder(&files.history());
     if files.history().exists() && !was_interrupted {
@@ -195,6 +204,7 @@ fn check_unused(files: &Files) -> Result<(), RestoreError> {
 
 /// Returns true if a restore of this directory was killed.
 pub(crate) fn is_unfinished(files: &Files) -> bool {
+    // The file `mark` shows that a member has run here.
     let has_only_staged = files.directory.join(STAGED).exists() && !files.mark().exists();
     has_only_staged || is_placeholder(&files.history())
 }

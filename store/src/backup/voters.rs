@@ -1,4 +1,9 @@
-//! Who votes at the end of a stored log, and how much of the log is confirmed as a result.
+//! Works out how much of a stored log is confirmed, from the disk alone.
+//!
+//! A member writes its count of decided entries lazily. Suppose that a sole voter has acknowledged entry 100, and is
+//! killed while the stored count is 97. A backup that trusted the count would lose three confirmed entries. But a sole
+//! voter is its own quorum, so all that it has stored is confirmed. To recognise that case, this module reads who the
+//! voters are.
 
 use history::Entry;
 use overlay::PeerId;
@@ -8,6 +13,7 @@ use crate::columns::{self, ENTRY};
 use crate::log_bounds::LogBounds;
 use crate::unsigned::Unsigned;
 
+/// The voters at the end of a log.
 #[derive(Default)]
 pub(super) struct Voters {
     pub(super) ids: Vec<PeerId>,
@@ -15,6 +21,7 @@ pub(super) struct Voters {
     since: u64,
 }
 
+/// Returns the voters of the last entry that names any, or else those of the latest snapshot.
 pub(super) fn latest(connection: &Connection) -> columns::Result<Voters> {
     let snapshot = columns::snapshots(connection, columns::log(connection)?.regime)?.pop();
     let folded = snapshot.as_ref().map_or(0, |snapshot| snapshot.index);
@@ -31,10 +38,8 @@ pub(super) fn latest(connection: &Connection) -> columns::Result<Voters> {
     }
 }
 
-/// Returns the last index that is known to be confirmed.
-///
-/// The stored mark lags behind the acknowledgements. A sole voter needs no mark: it is its own quorum, so every entry on
-/// its disk is confirmed.
+/// Returns the last index that is known to be confirmed: the end of the log at a sole voter, and otherwise the stored
+/// count of decided entries.
 pub(super) fn confirmed(connection: &Connection) -> columns::Result<u64> {
     let LogBounds { decided, last, fork, .. } = columns::log(connection)?.bounds;
     if decided >= last || fork.is_some() {

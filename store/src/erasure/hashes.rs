@@ -1,5 +1,8 @@
 //! Computes the running hash at any index of the stored log.
 //!
+//! Each entry's hash covers all earlier entries. To erase entry 900,000 without breaking that chain, its tombstone must
+//! carry the hash up to 899,999.
+//!
 //! Only snapshots store that hash, and a group without `--voters` keeps just its latest one. The hash at an earlier
 //! index therefore takes all entries from the start of the log, which is a second or two for a million. [`Hashes`]
 //! remembers checkpoints along the way, so that only the first erasure of a run takes so long.
@@ -40,6 +43,7 @@ impl Hashes {
         if self.of_log != (bounds.cuts, bounds.base) || self.known.len() >= MAX_CHECKPOINTS {
             *self = Self { of_log: (bounds.cuts, bounds.base), known: BTreeMap::new() };
         }
+        // The work begins at the nearest known hash, which is either a remembered one or that of a snapshot.
         let mut reached = match self.known.range(..=index).next_back() {
             Some((&index, &hash)) => Checkpoint { index, hash },
             None => Checkpoint::default(),
@@ -67,6 +71,7 @@ pub(super) fn hash_along(
     end: u64,
     bounds: LogBounds,
 ) -> columns::Result<RunningHash> {
+    // Entries that are set aside branch off the log at `fork`, so their chain runs through `entries` up to there.
     let last_shared = match (table, bounds.fork) {
         (Table::Entries, _) => end,
         (Table::Aside, Some(fork)) if start.index <= fork => fork,

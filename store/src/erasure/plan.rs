@@ -1,4 +1,12 @@
 //! Finds the rows that still have the text of a retracted message.
+//!
+//! One message can be in several places. It may be in the log, and still in `pool` from before it was confirmed. A
+//! change of leader may have moved it to `aside`, or a merge to `displaced` and `former`. Its *annotation*, the entry
+//! that its sender wrote just before it, may hold the name of its file. And if a client sent it twice, there is a
+//! *repeat*, which readers never saw but the disk has.
+//!
+//! A [`Plan`] lists all these rows. Making one only reads, and does the slow hashing, so that the writer has little
+//! left to do.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -29,6 +37,7 @@ pub(crate) struct Plan {
 /// A row with a message, or with its annotation.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Place {
+    /// A row of `entries` or `aside`.
     Logged {
         id: MessageId,
         table: Table,
@@ -36,13 +45,11 @@ pub(super) enum Place {
         /// The last decided entry before it. A row from before the start of the log is never hashed, and has none.
         start: Option<Checkpoint>,
     },
-    Displaced {
-        id: MessageId,
-        lamport: u64,
-    },
+    /// A row of `displaced`, which has the confirmed entries that a merge has cut from the log.
+    Displaced { id: MessageId, lamport: u64 },
     /// A row of `pool`, which has the unconfirmed messages.
     Pooled(MessageId),
-    /// A row of `former`.
+    /// A row of `former`, which has the texts of messages that have left the history.
     Stranded(MessageId),
 }
 
@@ -82,11 +89,13 @@ impl Plan {
         Self { places, eraser: self.eraser.clone(), bounds: self.bounds }
     }
 
+    /// Adds the rows of `entries`, which are looked up by the messages' ids.
     fn add_entries(&mut self, connection: &Connection, hashes: &mut Hashes) -> columns::Result<()> {
         let mut messages = connection.prepare_cached("SELECT idx FROM entries WHERE session = ? AND number = ?")?;
         let mut annotations = connection.prepare_cached(&format!("SELECT idx FROM entries WHERE {IS_ANNOTATION}"))?;
         let mut indexes = BTreeSet::new();
         for id in self.eraser.messages() {
+            // An annotation has the session of its message, and the number before it. This is its key in the SQL index.
             let annotation =
                 [id.session.uuid().as_bytes().as_slice(), &id.number.wrapping_sub(1).to_be_bytes()].concat();
             let of_message = messages.query_map(displaced::key(id), unsigned::first)?;
@@ -110,6 +119,7 @@ impl Plan {
         Ok(())
     }
 
+    /// Adds the entry at an index if it must be erased, with the checkpoint from which the writer can hash it.
     fn add_entry(
         &mut self,
         connection: &Connection,
@@ -169,7 +179,8 @@ impl Plan {
     }
 }
 
-/// Shows the eraser all annotations. No index has their keys, because it would cost every message and serve few.
+/// Shows the eraser all annotations, whose keys reveal the repeats. No index has those keys, because it would cost
+/// every message and serve few.
 fn find_repeats(connection: &Connection, eraser: &mut Eraser) -> columns::Result<()> {
     let logged = "SELECT entry FROM entries INDEXED BY annotations
                   WHERE session IS NULL AND kind = 'line' AND substr(entry, 5, 24) > x''

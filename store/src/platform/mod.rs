@@ -1,4 +1,8 @@
-//! What differs between operating systems: permissions, flushes, identities of files, and limits.
+//! Hides what differs between operating systems: permissions, syncs, identities of files, and limits.
+//!
+//! To make a new file's name survive a loss of power, for example, Unix syncs its directory, while Windows must open
+//! the directory with a special flag and may be refused. Both modules offer the same functions, so callers need no
+//! `cfg`.
 
 #[cfg(unix)]
 mod unix;

@@ -1,4 +1,7 @@
-//! Linux and macOS.
+//! Makes files private and durable on Linux and macOS. `windows.rs` has the same functions for Windows.
+//!
+//! The standard library alone is not enough for that. Its sync fails on a Mac's network share, for example, so a backup
+//! to one would fail too. And a new file's name survives a loss of power only once its directory is synced as well.
 
 use std::fs::{self, DirBuilder, File, Metadata, OpenOptions};
 use std::io;
@@ -84,7 +87,8 @@ pub(crate) fn unlinked_file() -> OpenOptions {
     options
 }
 
-/// Gives what root has created to the owner of the directory that holds it. Does nothing for other users.
+/// Gives what root has created to the owner of the directory that holds it, so that a service can use what root has
+/// restored for it. Does nothing for other users.
 pub(crate) fn inherit_owner(path: &Path) -> io::Result<()> {
     let parent = fs::metadata(path.parent().unwrap_or(path))?;
     if rustix::process::geteuid().is_root() && parent.uid() != 0 {
@@ -93,6 +97,7 @@ pub(crate) fn inherit_owner(path: &Path) -> io::Result<()> {
     Ok(())
 }
 
+/// Returns true if the file's group or other users have any permission.
 pub(crate) fn is_open_to_others(found: &Metadata) -> bool {
     found.mode() & 0o077 != 0
 }
@@ -122,10 +127,12 @@ pub(crate) fn drop_from_cache(file: &File) {
     let _ = file;
 }
 
+/// Returns true if the process or the system has reached its limit of open files.
 pub(crate) fn lacks_files(error: &io::Error) -> bool {
     matches!(Errno::from_io_error(error), Some(Errno::MFILE | Errno::NFILE))
 }
 
+/// Returns true for the error with which the system refuses another thread.
 pub(crate) fn lacks_threads(error: &io::Error) -> bool {
     Errno::from_io_error(error) == Some(Errno::AGAIN)
 }

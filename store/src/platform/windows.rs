@@ -1,4 +1,7 @@
-//! Windows, where a new file inherits its permissions from its directory.
+//! Makes files private and durable on Windows, as far as it allows. `unix.rs` has the same functions for Unix.
+//!
+//! Several of them do little here. A new file inherits its permissions from its directory, for example, so a key is
+//! only as private as the data directory. They exist so that callers need no `cfg`.
 
 use std::fs::{self, File, Metadata, OpenOptions};
 use std::io::{self, Seek as _, Write as _};
@@ -10,7 +13,9 @@ use winapi_util::{Handle, file};
 /// A file that can always be opened.
 pub(crate) const NULL_DEVICE: &str = "NUL";
 
+/// Without this flag, Windows does not open a directory.
 const FILE_FLAG_BACKUP_SEMANTICS: u32 = 0x0200_0000;
+/// Opens a symbolic link itself, and not its target.
 const FILE_FLAG_OPEN_REPARSE_POINT: u32 = 0x0020_0000;
 const ERROR_INVALID_FUNCTION: i32 = 1;
 const ERROR_TOO_MANY_OPEN_FILES: i32 = 4;
