@@ -68,31 +68,22 @@ use crate::display::links::links;
 /// A command with its arguments.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Command {
+    /// A message to everyone. A reply to a private message is private too.
     Say {
         text: String,
+        reply_to: Option<Target>,
+        /// With a key, the command is safe to repeat.
+        key: Option<MessageKey>,
     },
+    /// A private message.
     Msg {
         to: String,
         text: String,
-    },
-    /// A message to everyone that is a reply, or has a key.
-    Post {
-        text: String,
-        reply_to: Option<Target>,
-        key: Option<MessageKey>,
-    },
-    /// A private message that waits while its recipient is away.
-    Keep {
-        to: String,
-        text: String,
-    },
-    /// A private message of either kind that is safe to repeat at the same member.
-    KeyedMsg {
-        to: String,
-        text: String,
+        /// True if it waits while its recipient is away.
         may_wait: bool,
-        key: MessageKey,
-        /// With this time, a message that may wait is safe to repeat at any member.
+        /// With a key, the command is safe to repeat at the same member.
+        key: Option<MessageKey>,
+        /// With a key and this time, a message that may wait is safe to repeat at any member.
         written_at: Option<Timestamp>,
     },
     Waiting,
@@ -218,10 +209,15 @@ pub(crate) enum Streamed {
 }
 
 impl Command {
+    /// Returns a message to everyone that is no reply, and has no key.
+    pub(crate) fn say(text: impl Into<String>) -> Self {
+        Self::Say { text: text.into(), reply_to: None, key: None }
+    }
+
     /// Returns the command as a person means it who has typed it in a room. A reply stays with the message it answers.
     pub(crate) fn in_room(self, room: Option<String>) -> Self {
         match room {
-            Some(room) if self.takes_room() && !matches!(self, Self::Post { reply_to: Some(_), .. }) => {
+            Some(room) if self.takes_room() && !matches!(self, Self::Say { reply_to: Some(_), .. }) => {
                 Self::InRoom(room, self.into())
             }
             _ => self,
@@ -278,14 +274,11 @@ impl Command {
         let author = Author::new(node, user, room);
         Ok(match self {
             Self::InRoom(..) => return Err(CommandError::Invalid("a command takes only one room".into())),
-            Self::Say { text } => author.post(&text, None, None).await?,
-            Self::Post { text, reply_to, key } => author.post(&text, reply_to, key).await?,
-            Self::Msg { to, text } => messages::msg(node, user, to, text, None).await?,
-            Self::Keep { to, text } => author.keep(to, text, None).await?,
-            Self::KeyedMsg { to, text, may_wait: true, key, written_at } => {
-                author.written_at(written_at).keep(to, text, Some(key)).await?
+            Self::Say { text, reply_to, key } => author.post(&text, reply_to, key).await?,
+            Self::Msg { to, text, may_wait: false, key, .. } => messages::msg(node, user, to, text, key).await?,
+            Self::Msg { to, text, may_wait: true, key, written_at } => {
+                author.written_at(written_at).keep(to, text, key).await?
             }
-            Self::KeyedMsg { to, text, key, .. } => messages::msg(node, user, to, text, Some(key)).await?,
             Self::Waiting => author.waiting().await?,
             Self::Retract { message } => author.retract(message).await?,
             Self::Edit { message, text } => author.edit(message, &text).await?,

@@ -17,7 +17,7 @@ impl Command {
     /// Returns true if a room narrows what the command reads, or is where it writes.
     pub(crate) fn takes_room(&self) -> bool {
         let finds_latest = matches!(self, Self::Retract { .. } | Self::Edit { .. } | Self::Ack { .. });
-        let writes = matches!(self, Self::Say { .. } | Self::Post { .. } | Self::Send { .. } | Self::Topic(_));
+        let writes = matches!(self, Self::Say { .. } | Self::Send { .. } | Self::Topic(_));
         finds_latest || writes || self.returns_page()
     }
 
@@ -38,9 +38,8 @@ impl Command {
             }
             Self::Room(RoomCommand::Change(..)) => (MembersOnly, false),
             Self::Room(_) => (Question, false),
-            Self::Edit { .. } | Self::KeyedMsg { .. } => (Personal, true),
-            Self::Say { .. } | Self::Post { .. } | Self::Waiting | Self::Leave => (Personal, false),
-            Self::Msg { .. } | Self::Keep { .. } | Self::Retract { .. } | Self::Nick { .. } | Self::Vote { .. } => {
+            Self::Say { .. } | Self::Waiting | Self::Leave => (Personal, false),
+            Self::Msg { .. } | Self::Edit { .. } | Self::Retract { .. } | Self::Nick { .. } | Self::Vote { .. } => {
                 (Personal, true)
             }
             Self::Topic(Some(_)) | Self::Hook(_) | Self::Locks | Self::Unlock(_) | Self::Runs(_) => (MembersOnly, true),
@@ -101,14 +100,8 @@ impl Command {
 
     /// Returns true if nothing happens twice when the command is carried out again.
     pub(crate) fn is_repeatable(&self) -> bool {
-        !matches!(
-            self.inner(),
-            Self::Say { .. }
-                | Self::Post { key: None, .. }
-                | Self::Msg { .. }
-                | Self::Keep { .. }
-                | Self::KeyedMsg { .. }
-        )
+        // The key of a private message may be known only to the member that has sent it.
+        !matches!(self.inner(), Self::Say { key: None, .. } | Self::Msg { .. })
     }
 
     /// Returns true if the reply is a page of the history, which may be long.

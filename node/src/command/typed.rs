@@ -72,7 +72,7 @@ pub(crate) fn parse_draft(draft: &str, began_command: bool) -> Result<Typed, Str
     } else if began_command || private_start(draft).is_some() {
         parse(draft)
     } else {
-        Ok(Typed::Command(Command::Say { text: draft.into() }))
+        Ok(Typed::Command(Command::say(draft)))
     }
 }
 
@@ -97,14 +97,14 @@ pub(crate) fn parse_among(draft: &str, began_command: bool, names: &[Name]) -> R
     if let Some((_, mark)) =
         call_of(word).filter(|(name, _)| word.starts_with('/') && is_name(name) && !rest.is_empty())
     {
-        return Ok(Typed::Command(Command::Say { text: format!("{mark} {}", rest.trim_end_matches(['\r', '\n'])) }));
+        return Ok(Typed::Command(Command::say(format!("{mark} {}", rest.trim_end_matches(['\r', '\n'])))));
     }
     // With a colleague called Meg, `@meg bob the password` is still far more likely a mistyped `@msg`.
     let may_be_private = private_start(draft).is_some() && is_name(first_word(rest.trim_start()).0);
     if mentions && !may_be_private {
         let is_one_line = !draft.trim_end_matches(['\r', '\n']).contains('\n');
         let text = if is_one_line { draft.trim_end_matches(['\r', '\n']) } else { draft };
-        return Ok(Typed::Command(Command::Say { text: text.into() }));
+        return Ok(Typed::Command(Command::say(text)));
     }
     parse_draft(draft, began_command)
 }
@@ -116,9 +116,9 @@ pub(crate) fn parse_among(draft: &str, began_command: bool, names: &[Name]) -> R
 /// See [`parse`].
 pub(crate) fn parse_piped(line: &str, names: &[Name]) -> Result<Typed, String> {
     match private_start(line) {
-        Some(start) if start.starts_with(FULL_WIDTH) => Ok(Typed::Command(Command::Say { text: line.into() })),
+        Some(start) if start.starts_with(FULL_WIDTH) => Ok(Typed::Command(Command::say(line))),
         Some(start) if start != line && !["@msg", "/msg"].contains(&first_word(start).0) => {
-            Ok(Typed::Command(Command::Say { text: line.into() }))
+            Ok(Typed::Command(Command::say(line)))
         }
         _ => parse_among(line, false, names),
     }
@@ -170,7 +170,7 @@ pub(crate) fn parse(line: &str) -> Result<Typed, String> {
         return parse(&format!("@{rest}"));
     }
     let line = private.unwrap_or(line);
-    let say = |text: &str| Ok(Typed::Command(Command::Say { text: text.into() }));
+    let say = |text: &str| Ok(Typed::Command(Command::say(text)));
     let Some(sign) = line.chars().next().filter(|first| matches!(first, '@' | '/')) else { return say(line) };
     if line[1..].starts_with(sign) {
         return say(&line[1..]);

@@ -5,11 +5,11 @@ use folkmoot::Query;
 use super::*;
 
 fn say(text: &str) -> Typed {
-    Typed::Command(Command::Say { text: text.into() })
+    Typed::Command(Command::say(text))
 }
 
 fn msg(to: &str, text: &str) -> Typed {
-    Typed::Command(Command::Msg { to: to.into(), text: text.into() })
+    Typed::Command(Command::Msg { to: to.into(), text: text.into(), may_wait: false, key: None, written_at: None })
 }
 
 #[track_caller]
@@ -101,20 +101,20 @@ fn a_private_answer_is_recognised_however_it_is_typed_and_takes_no_name_away() {
     assert_eq!(answer("@r a\n b\n", &[]), Some("a\n b\n"));
     for text in ["@r hello", "@person list", "/r/rust", "r u there", " /r/rust"] {
         assert_eq!(answer(text, &names), None);
-        assert_eq!(parse_among(text, false, &names), Ok(Typed::Command(Command::Say { text: text.into() })));
+        assert_eq!(parse_among(text, false, &names), Ok(Typed::Command(Command::say(text))));
     }
-    assert_eq!(parse_piped(" /r x", &[]), Ok(Typed::Command(Command::Say { text: " /r x".into() })));
+    assert_eq!(parse_piped(" /r x", &[]), Ok(Typed::Command(Command::say(" /r x"))));
 }
 
 #[test]
 fn a_pasted_reply_is_a_reply_because_it_may_be_private() {
     let (id, text) = ("67e55044-10b1-426f-9247-bb680e5fe0c8:3", "  key:\n\tvalue\n");
     for start in ["@reply", "/REPLY", " @reply", "\n@reply", "＠reply"] {
-        let reply = Command::Post { text: text.into(), reply_to: Some(id.parse().unwrap()), key: None };
+        let reply = Command::Say { text: text.into(), reply_to: Some(id.parse().unwrap()), key: None };
         assert_eq!(parse_among(&format!("{start} {id} {text}"), false, &[]), Ok(Typed::Command(reply)));
         parse_among(&format!("{start} {} {text}", &id[1..]), false, &[]).unwrap_err();
     }
-    assert_eq!(parse_piped(" @reply soon", &[]), Ok(Typed::Command(Command::Say { text: " @reply soon".into() })));
+    assert_eq!(parse_piped(" @reply soon", &[]), Ok(Typed::Command(Command::say(" @reply soon"))));
 }
 
 #[test]
@@ -235,7 +235,7 @@ fn a_path_may_be_quoted_or_escaped_as_terminals_drop_it() {
 #[test]
 fn after_an_at_sign_a_known_person_wins_and_after_a_slash_the_command_does() {
     let names = ["all", "here", "topic", "hook", "files"].map(|name| name.parse::<Name>().unwrap());
-    let say = |text: &str| Command::Say { text: text.into() };
+    let say = |text: &str| Command::say(text);
     for (line, known, command) in [
         ("@topic db down", &names[..], say("@topic db down")),
         ("@hook new prom", &names, say("@hook new prom")),
@@ -295,6 +295,6 @@ fn an_edit_must_name_its_message_and_only_ones_own_is_called_last() {
 fn a_person_named_like_a_later_command_can_still_be_mentioned() {
     for name in ["room", "react", "unreact", "ack", "edit"] {
         let text = format!("@{name} hello");
-        assert_eq!(parse_among(&text, false, &[name.parse().unwrap()]), Ok(Typed::Command(Command::Say { text })));
+        assert_eq!(parse_among(&text, false, &[name.parse().unwrap()]), Ok(Typed::Command(Command::say(text))));
     }
 }

@@ -45,15 +45,12 @@ pub(super) enum Next {
 
 impl Answers {
     pub(super) async fn carry_out(&self, command: Command, tasks: &mut Tasks) -> Next {
-        let may_wait = matches!(command, Command::Keep { .. } | Command::Post { .. });
-        let is_answer = matches!(&command, Command::Keep { to, .. } if Name::id_in(to).is_some());
+        // A reply to a private message is private, and waits too.
+        let may_wait = matches!(command, Command::Msg { may_wait: true, .. } | Command::Say { reply_to: Some(_), .. });
+        let is_answer = matches!(&command, Command::Msg { to, .. } if Name::id_in(to).is_some());
         let has_draft = matches!(
             command.inner(),
-            Command::Say { .. }
-                | Command::Post { .. }
-                | Command::Edit { .. }
-                | Command::Topic(Some(_))
-                | Command::Room(_)
+            Command::Say { .. } | Command::Edit { .. } | Command::Topic(Some(_)) | Command::Room(_)
         );
         let is_bare_ack = ack::is_bare_word(&command);
         let (report, refused) = oneshot::channel();

@@ -223,7 +223,9 @@ impl Attendant {
         if text.trim().is_empty() {
             return Err(Refusal { reason: format!("/r TEXT answers {} privately", to.name), keeps_draft: false });
         }
-        Ok((Command::Keep { to: to.id.to_string(), text: text.into() }, to.doubt))
+        let command =
+            Command::Msg { to: to.id.to_string(), text: text.into(), may_wait: true, key: None, written_at: None };
+        Ok((command, to.doubt))
     }
 
     async fn parse(&self, draft: &str, names: &[Name]) -> Result<Typed, Refusal> {
@@ -238,13 +240,13 @@ impl Attendant {
                 Ok(Typed::Command(Command::Fetch { file, output: Destination::Folder(path) }))
             }
             // A person's message waits for somebody who is away. Scripts must ask for that.
-            Ok(Typed::Command(Command::Msg { to, text })) => {
+            Ok(Typed::Command(Command::Msg { to, text, key, written_at, .. })) => {
                 let known = known_names("@", &self.node).await;
                 if Name::id_in(&to).is_none() && known.iter().all(|name| name.key() != Name::key_of(&to)) {
                     let to = text::quote(&to);
                     return Err(self.hold(format!("there is no member `{to}` here now: nothing was sent")));
                 }
-                Ok(Typed::Command(Command::Keep { to, text }))
+                Ok(Typed::Command(Command::Msg { to, text, may_wait: true, key, written_at }))
             }
             Ok(Typed::Command(command)) => Ok(Typed::Command(command.in_room(room))),
             Ok(typed) => Ok(typed),

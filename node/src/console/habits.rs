@@ -47,7 +47,7 @@ pub(super) fn parse(draft: &str, began_command: bool, me: &Name, names: &[Name])
         "who" if asks_for_all => Habit::Run(Command::Members),
         "names" if asks_for_all => Habit::Local(Local::Names),
         "join" if is_one_word => Habit::Run(Command::Room(RoomCommand::Show(rest.into()))),
-        "me" if !rest.is_empty() => Habit::Run(Command::Say { text: action_prefix(me.as_str()) + rest }),
+        "me" if !rest.is_empty() => Habit::Run(Command::say(action_prefix(me.as_str()) + rest)),
         "clear" if rest.is_empty() => Habit::Local(Local::Clear),
         "unread" if rest.is_empty() => Habit::Local(Local::Unread(Extent::Latest)),
         "unread" if rest == "all" => Habit::Local(Local::Unread(Extent::All)),
@@ -98,7 +98,7 @@ mod tests {
 
     #[test]
     fn only_a_deliberate_command_acts() {
-        assert_eq!(read("/ME a\nb", true, &[]), Some(Habit::Run(Command::Say { text: "* Bob a\nb".into() })));
+        assert_eq!(read("/ME a\nb", true, &[]), Some(Habit::Run(Command::say("* Bob a\nb"))));
         assert_eq!(read("/quit\npasted", false, &[]), None);
         assert_eq!(read("/memory", true, &[]), None);
         for draft in ["/me", "/join", "/join new db", "@quit smoking", "@who is there"] {

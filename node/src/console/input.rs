@@ -57,7 +57,7 @@ impl Console {
             (None, None) if self.is_typed => parse_among(&draft, false, &names).map_err(refuse),
             (None, None) => parse_piped(&draft, &names).map_err(refuse),
         };
-        let is_private = matches!(read, Ok(Typed::Command(Command::Keep { .. } | Command::Msg { .. })));
+        let is_private = matches!(read, Ok(Typed::Command(Command::Msg { .. })));
         // A private draft that is held back keeps its own warning.
         let is_held = read.is_err() && private_start(&draft).is_some();
         if self.is_typed

@@ -69,7 +69,7 @@ impl Privacy {
 
     /// Notes a command that the console carries out.
     pub(super) fn handle_sent(&mut self, command: &Command, draft: &str) {
-        if let Command::Keep { to, .. } = command {
+        if let Command::Msg { to, .. } = command {
             self.holders.accept(to);
             self.partner = Name::id_in(to).map(Person::of).or(self.holders.of(to).map(|holder| holder.person));
             for turn in &mut self.turns {
@@ -102,24 +102,24 @@ impl Privacy {
         let mut words = draft.split_whitespace();
         let mut unanswered = self.turns.iter().rev().filter(|turn| !turn.is_answered);
         let warning = match command {
-            Command::Keep { to, .. } => {
+            Command::Msg { to, .. } => {
                 let holder = self.holders.of(to).filter(|holder| holder.is_new)?;
                 let warning = format!("the name {} has changed hands, so this may be somebody else", text::escape(to));
                 return Some(Doubt { warning, reader: Some(holder.person) });
             }
-            Command::Post { reply_to: Some(Target::Index(index)), .. } => {
+            Command::Say { reply_to: Some(Target::Index(index)), .. } => {
                 // A bare number may well be the first word of the answer.
                 let is_bare = !words.nth(1)?.starts_with('#');
                 let is_likely = unanswered.next().is_some() || is_bare && !self.turns.is_empty();
                 is_likely.then(|| format!("everyone would read this reply to #{index}; /r TEXT answers privately"))?
             }
-            Command::Post { reply_to: Some(Target::Handle(handle)), .. } if unanswered.next().is_some() => {
+            Command::Say { reply_to: Some(Target::Handle(handle)), .. } if unanswered.next().is_some() => {
                 format!("everyone would read this reply to {handle}; /r TEXT answers privately")
             }
-            Command::Say { .. } if typed::answer(draft, &[]).is_some() && !self.turns.is_empty() => {
+            Command::Say { reply_to: None, .. } if typed::answer(draft, &[]).is_some() && !self.turns.is_empty() => {
                 "everyone would read this, because somebody is named r; /r TEXT answers privately".into()
             }
-            Command::Say { .. } => {
+            Command::Say { reply_to: None, .. } => {
                 let called = Name::key_of(words.next()?.strip_prefix(['@', '＠'])?.trim_end_matches([',', ':']));
                 let name = &unanswered.find(|turn| turn.name.key() == called)?.name;
                 format!("everyone would read this; @msg {name} TEXT answers privately")

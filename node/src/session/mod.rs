@@ -406,8 +406,8 @@ mod tests {
 
     #[test]
     fn a_command_that_waits_begins_before_the_next_one() {
-        let text = || "Hi".to_owned();
-        let shown = shown([Command::Msg { to: "alice".into(), text: text() }, Command::Say { text: text() }]);
+        let msg = Command::Msg { to: "alice".into(), text: "Hi".into(), may_wait: false, key: None, written_at: None };
+        let shown = shown([msg, Command::say("Hi")]);
         let events: Vec<_> = shown.into_iter().filter(|kind| *kind != "reply").collect();
         assert_eq!(events, ["private", "message"]);
     }

@@ -66,18 +66,13 @@ impl Draft {
     /// would make that public.
     pub(super) fn complete(self, command: Command) -> Result<Command, BadCommand> {
         let key = self.key.as_ref().and_then(|key| key.parse().ok());
-        let command = match (command, key) {
-            (Command::Msg { to, text }, Some(key)) => {
-                Command::KeyedMsg { to, text, may_wait: false, key, written_at: None }
-            }
-            (other, _) => other,
-        };
         let command = match command {
-            Command::Say { text } => {
+            Command::Say { text, reply_to: None, .. } => {
                 let say = json!({ "do": "say", "text": text, "key": self.key, "reply_to": self.reply_to });
                 Request::parse(&say.to_string()).command?
             }
-            Command::Post { text, reply_to, .. } => Command::Post { text, reply_to, key },
+            Command::Say { text, reply_to, .. } => Command::Say { text, reply_to, key },
+            Command::Msg { to, text, may_wait, written_at, .. } => Command::Msg { to, text, may_wait, key, written_at },
             Command::React { message, with, is_on, .. } => Command::React { message, with, is_on, key },
             Command::Ack { message, .. } => Command::Ack { message, key },
             other => other,

@@ -209,12 +209,13 @@ mod tests {
 
     #[test]
     fn each_command_is_read_with_its_fields() {
-        let say = |text: &str| Command::Say { text: text.into() };
+        let say = |text: &str| Command::say(text);
+        let msg = Command::Msg { to: "bob".into(), text: "Hi".into(), may_wait: false, key: None, written_at: None };
         for (line, command) in [
             (r#"{"do":"say","text":"Hi"}"#, say("Hi")),
             (r#" {"text":"","do":"say"} "#, say("")),
             (r#"{"do":"say","text":"a\nb\u00e4","later":[1]}"#, say("a\nbä")),
-            (r#"{"do":"msg","to":"bob","text":"Hi"}"#, Command::Msg { to: "bob".into(), text: "Hi".into() }),
+            (r#"{"do":"msg","to":"bob","text":"Hi"}"#, msg),
             (r#"{"do":"members"}"#, Command::Members),
             (r#"{"do":"leader"}"#, Command::Leader),
             (r#"{"do":"status"}"#, Command::Status),

@@ -185,26 +185,21 @@ EXAMPLES:
 fn say(given: &mut dyn Arguments) -> Result<Command, String> {
     let text = given.text("text")?;
     let reply_to = given.option("reply_to")?.map(|message| message.parse::<Target>()).transpose()?;
-    let key = key(given)?;
-    Ok(if reply_to.is_none() && key.is_none() { Command::Say { text } } else { Command::Post { text, reply_to, key } })
+    Ok(Command::Say { text, reply_to, key: key(given)? })
 }
 
 fn msg(given: &mut dyn Arguments) -> Result<Command, String> {
     let to = given.name("to")?;
     let text = given.text("text")?;
     let may_wait = given.switch("keep")?;
-    Ok(match key(given)? {
-        Some(key) => {
-            let written_at = given.number("written_ms")?.map(Timestamp::from_millis);
-            Command::KeyedMsg { to, text, may_wait, key, written_at }
-        }
-        None if may_wait => Command::Keep { to, text },
-        None => Command::Msg { to, text },
-    })
+    let key = key(given)?;
+    // The time only helps to recognise the repeat of a key, so without one the field is ignored.
+    let written_at = if key.is_some() { given.number("written_ms")?.map(Timestamp::from_millis) } else { None };
+    Ok(Command::Msg { to, text, may_wait, key, written_at })
 }
 
 fn reply(given: &mut dyn Arguments) -> Result<Command, String> {
-    Ok(Command::Post { reply_to: Some(given.message("message")?), text: given.text("text")?, key: None })
+    Ok(Command::Say { reply_to: Some(given.message("message")?), text: given.text("text")?, key: None })
 }
 
 fn react(given: &mut dyn Arguments, is_on: bool) -> Result<Command, String> {
