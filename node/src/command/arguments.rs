@@ -6,6 +6,7 @@ use std::str::FromStr;
 
 use folkmoot::internal::MessageHandle;
 use folkmoot::{Index, Level, MessageId, Name, RoomChange, text};
+use group::AwaitedVoter;
 
 /// The arguments of a command, in the form of a front end: programs name them, and a person types them in their order.
 ///
@@ -105,6 +106,18 @@ pub(crate) enum Destination {
     Path(PathBuf),
     /// Under its own name into this folder. An empty path means the current one.
     Folder(PathBuf),
+}
+
+/// How a takeover is carried out.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum TakeoverRoute {
+    /// This member begins it, and only if it leads. Scripts and programs get that, unless they ask for forwarding.
+    AtLeader,
+    /// Any member passes it on to the leader, and waits a while for a quorum.
+    Forward,
+    /// Any member gives up exactly these voters, in place of the names in the command. A person at a terminal has
+    /// confirmed them, in a group without fixed voters.
+    GiveUp(Vec<AwaitedVoter>),
 }
 
 /// What a member does with the group's hooks.

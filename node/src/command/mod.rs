@@ -49,10 +49,9 @@ use std::path::PathBuf;
 use folkmoot::{
     AccountError, Level, MessageId, MessageKey, Node, PeerId, Person, Query, Status, Timestamp, User, VoteError,
 };
-use group::AwaitedVoter;
 
 pub(crate) use self::arguments::level;
-pub(crate) use self::arguments::{Arguments, Destination, Motion, RoomCommand, Target};
+pub(crate) use self::arguments::{Arguments, Destination, Motion, RoomCommand, TakeoverRoute, Target};
 use self::arguments::{HookCommand, PeopleCommand};
 pub(crate) use self::author::Author;
 pub(crate) use self::definition::{Form, Handling, Report, Wait};
@@ -140,9 +139,11 @@ pub(crate) enum Command {
     Runs(Option<String>),
     Held(Held),
     Streamed(Streamed),
-    History(Query),
-    /// The history from an index on, which skips what was sent before a time as far as that is cheap.
-    Since(Timestamp, Query),
+    History {
+        query: Query,
+        /// A query from an index on skips what was sent before this time, as far as that is cheap.
+        since: Option<Timestamp>,
+    },
     Find(MessageId),
     Search(Query),
     /// Sets the topic, or asks for it.
@@ -172,29 +173,25 @@ pub(crate) enum Command {
     Allow {
         peer: PeerId,
     },
-    /// An invitation for one newcomer, who must use it within this time.
     Invite {
-        seconds: u64,
+        /// The time within which one newcomer must use it. Without one, it is for anybody who reads it.
+        seconds: Option<u64>,
     },
-    /// An invitation for anybody who reads it.
-    InviteAll,
+    /// Goes on without voters that are gone for good.
     Takeover {
         lost: Vec<String>,
+        route: TakeoverRoute,
     },
-    /// The same at any member, which asks the leader and waits for a quorum.
-    ForwardTakeover {
-        lost: Vec<String>,
+    Status {
+        /// True if the member first catches up, and also says whether its history is whole.
+        is_current: bool,
     },
-    /// A takeover at any member, which a person at a terminal has confirmed for these voters.
-    GiveUp(Vec<AwaitedVoter>),
-    Status,
-    /// The status once the member has caught up, with whether its history is whole.
-    CurrentStatus,
     Doctor,
     /// The link to this member's page for others.
-    Web,
-    /// Another such link, which revokes the earlier ones.
-    NewWeb,
+    Web {
+        /// True for another link, which revokes the earlier ones.
+        is_new: bool,
+    },
     /// The events from now on. Most front ends show them anyway.
     Events,
     Leave,
@@ -305,8 +302,7 @@ impl Command {
                 return Err(CommandError::Invalid("only the control socket takes this command".into()));
             }
             Self::Leaders => Reply::Leaders { leaders: node.leaders().await? },
-            Self::History(query) => messages::history(node, room, query, None).await?,
-            Self::Since(time, query) => messages::history(node, room, query, Some(time)).await?,
+            Self::History { query, since } => messages::history(node, room, query, since).await?,
             Self::Discard(file) => files::discard(node, &file).await?,
             Self::Files => messages::files(node, room).await?,
             Self::Find(id) => messages::find(node, id).await?,
@@ -321,18 +317,15 @@ impl Command {
             Self::Proposals => Reply::Proposals { proposals: node.proposals().await? },
             Self::Remove { name, with_files } => node.durably(removal::remove(node, name, with_files)).await?,
             Self::RemoveLost { name } => node.durably(lost::remove(node, &name)).await?,
-            Self::GiveUp(voters) => lost::give_up(node, &voters).await?,
             Self::Allow { peer } => node.durably(node.allow(peer)).await.map(|()| Reply::Allowed { peer })?,
-            Self::Invite { seconds } => requests::invite(node, Some(seconds)).await?,
-            Self::InviteAll => requests::invite(node, None).await?,
-            Self::Takeover { lost } => takeover::at_leader(node, lost).await?,
-            Self::ForwardTakeover { lost } => takeover::at_any_member(node, lost).await?,
-            Self::Status => reports::status(node, None).await?,
-            Self::CurrentStatus => reports::current_status(node).await?,
+            Self::Invite { seconds } => requests::invite(node, seconds).await?,
+            Self::Takeover { lost, route } => takeover::run(node, lost, route).await?,
+            Self::Status { is_current: false } => reports::status(node, None).await?,
+            Self::Status { is_current: true } => reports::current_status(node).await?,
             Self::Doctor => Reply::Diagnosis(doctor::run(node).await?),
-            Self::Web if links().is_none() => return Err(CommandError::NoPage),
-            Self::Web => people::web(node, node.lobby().link().await?)?,
-            Self::NewWeb => people::new_web(node).await?,
+            Self::Web { is_new: false } if links().is_none() => return Err(CommandError::NoPage),
+            Self::Web { is_new: false } => people::web(node, node.lobby().link().await?)?,
+            Self::Web { is_new: true } => people::new_web(node).await?,
             Self::Events => Reply::Following {},
             Self::Leave => Reply::Leaving,
         })

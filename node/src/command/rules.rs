@@ -1,7 +1,7 @@
 //! Who may run each command, and how the front ends have to treat it.
 
 use super::Command;
-use super::arguments::{PeopleCommand, RoomCommand, Target};
+use super::arguments::{PeopleCommand, RoomCommand, TakeoverRoute, Target};
 
 /// What a command means for a user who takes part through this member.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -42,37 +42,31 @@ impl Command {
             Self::Msg { .. } | Self::Edit { .. } | Self::Retract { .. } | Self::Nick { .. } | Self::Vote { .. } => {
                 (Personal, true)
             }
-            Self::Topic(Some(_)) | Self::Hook(_) | Self::Locks | Self::Unlock(_) | Self::Runs(_) => (MembersOnly, true),
             Self::Leader
             | Self::Leaders
             | Self::Proposals
-            | Self::Status
-            | Self::Web
+            | Self::Status { is_current: false }
+            | Self::Web { is_new: false }
             | Self::Events
             | Self::Topic(None) => (Question, false),
             Self::Members
             | Self::Alerts
-            | Self::History(_)
-            | Self::Since(..)
+            | Self::History { .. }
             | Self::Find(_)
             | Self::Search { .. }
             | Self::Calc { .. } => (Question, true),
-            Self::Invite { .. } | Self::Takeover { .. } | Self::Doctor | Self::Held(_) | Self::Discard(_) => {
+            // Only the other form of each of these is a question that users may ask.
+            Self::Status { is_current: true } | Self::Web { is_new: true } | Self::Topic(Some(_)) => {
+                (MembersOnly, true)
+            }
+            Self::Takeover { route, .. } => (MembersOnly, *route != TakeoverRoute::AtLeader),
+            Self::Invite { .. } | Self::Doctor | Self::Held(_) | Self::Streamed(_) | Self::Discard(_) => {
                 (MembersOnly, false)
             }
-            Self::RemoveLost { .. } | Self::ForwardTakeover { .. } | Self::GiveUp(_) | Self::CurrentStatus => {
-                (MembersOnly, true)
-            }
-            Self::InviteAll | Self::Streamed(_) => (MembersOnly, false),
-            Self::Propose { .. } | Self::Remove { .. } | Self::Allow { .. } | Self::Upgrade(_) | Self::Voters(_) => {
-                (MembersOnly, true)
-            }
-            Self::Send { .. }
-            | Self::Fetch { .. }
-            | Self::Files
-            | Self::People(_)
-            | Self::NewWeb
-            | Self::StepDown { .. } => (MembersOnly, true),
+            Self::Hook(_) | Self::People(_) | Self::Locks | Self::Unlock(_) | Self::Runs(_) => (MembersOnly, true),
+            Self::Remove { .. } | Self::RemoveLost { .. } | Self::Allow { .. } => (MembersOnly, true),
+            Self::Propose { .. } | Self::StepDown { .. } | Self::Upgrade(_) | Self::Voters(_) => (MembersOnly, true),
+            Self::Send { .. } | Self::Fetch { .. } | Self::Files => (MembersOnly, true),
         }
     }
 
@@ -106,18 +100,16 @@ impl Command {
 
     /// Returns true if the reply is a page of the history, which may be long.
     pub(crate) fn returns_page(&self) -> bool {
-        matches!(self.inner(), Self::History(_) | Self::Since(..) | Self::Search { .. } | Self::Files | Self::Alerts)
+        matches!(self.inner(), Self::History { .. } | Self::Search { .. } | Self::Files | Self::Alerts)
     }
 
     /// Returns true if the reply is a link or an invitation, which ends with the secret that it was issued under.
     pub(super) fn grants_access(&self) -> bool {
         matches!(
             self,
-            Self::Web
-                | Self::NewWeb
+            Self::Web { .. }
                 | Self::People(PeopleCommand::Add { .. } | PeopleCommand::Renew { .. } | PeopleCommand::Confirm(_))
                 | Self::Invite { .. }
-                | Self::InviteAll
         )
     }
 }

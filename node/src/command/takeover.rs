@@ -3,38 +3,41 @@
 use folkmoot::{FindingKind, Node};
 use member::takeovers::{GiveUpError, TakenOver};
 
+use super::arguments::TakeoverRoute;
 use super::error::CommandError;
 use super::lost;
 use super::reply::{Outcome, Reply};
 use super::text::takeover::TakeoverReport;
 
-/// Begins a takeover if this member leads. That is what programs get, unless they ask for forwarding.
-pub(super) async fn at_leader(node: &Node, lost: Vec<String>) -> Outcome {
-    with_causes(node, async {
-        if let lacking @ 1.. = node.disks_lacking().await? {
-            return Err(CommandError::TooFewDisks(lacking));
-        }
-        node.takeover(lost.clone()).await?;
-        Ok(Reply::TakenOver { lost, report: None })
-    })
-    .await
+pub(super) async fn run(node: &Node, lost: Vec<String>, route: TakeoverRoute) -> Outcome {
+    match route {
+        TakeoverRoute::AtLeader => with_causes(node, at_leader(node, lost)).await,
+        TakeoverRoute::Forward => with_causes(node, at_any_member(node, lost)).await,
+        TakeoverRoute::GiveUp(voters) => lost::give_up(node, &voters).await,
+    }
+}
+
+/// Begins a takeover if this member leads.
+async fn at_leader(node: &Node, lost: Vec<String>) -> Outcome {
+    if let lacking @ 1.. = node.disks_lacking().await? {
+        return Err(CommandError::TooFewDisks(lacking));
+    }
+    node.takeover(lost.clone()).await?;
+    Ok(Reply::TakenOver { lost, report: None })
 }
 
 /// Has the leader take over, and waits a while for a quorum. It succeeds if a takeover has begun.
-pub(super) async fn at_any_member(node: &Node, lost: Vec<String>) -> Outcome {
-    with_causes(node, async {
-        match node.voters().request_takeover(lost.clone()).await? {
-            Ok(TakenOver { has_quorum, was_automatic, kept_through, last_write }) => {
-                let report = TakeoverReport { quorum: has_quorum, was_automatic, kept_through, last_write };
-                Ok(Reply::TakenOver { lost, report: Some(report) })
-            }
-            Err(GiveUpError::Awaited(_) | GiveUpError::Unfinished(_)) => Err(CommandError::StillAwaited(
-                "the leader has not begun a takeover: run `folkmoot doctor` there to see why".into(),
-            )),
-            Err(error) => Err(lost::explain(error, |why| why)),
+async fn at_any_member(node: &Node, lost: Vec<String>) -> Outcome {
+    match node.voters().request_takeover(lost.clone()).await? {
+        Ok(TakenOver { has_quorum, was_automatic, kept_through, last_write }) => {
+            let report = TakeoverReport { quorum: has_quorum, was_automatic, kept_through, last_write };
+            Ok(Reply::TakenOver { lost, report: Some(report) })
         }
-    })
-    .await
+        Err(GiveUpError::Awaited(_) | GiveUpError::Unfinished(_)) => Err(CommandError::StillAwaited(
+            "the leader has not begun a takeover: run `folkmoot doctor` there to see why".into(),
+        )),
+        Err(error) => Err(lost::explain(error, |why| why)),
+    }
 }
 
 /// Tries a takeover. A refusal names the members of other groups and histories, which may be the ones that are missed.

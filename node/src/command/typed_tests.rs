@@ -3,6 +3,7 @@
 use folkmoot::Query;
 
 use super::*;
+use crate::command::TakeoverRoute;
 
 fn say(text: &str) -> Typed {
     Typed::Command(Command::say(text))
@@ -130,18 +131,19 @@ fn a_paste_that_begins_with_a_misspelt_private_command_is_refused() {
 
 #[test]
 fn each_command_is_known() {
+    let history = |query| Command::History { query, since: None };
     for (line, command) in [
         ("@members", Command::Members),
         ("@nick Zoë", Command::Nick { name: "Zoë".into() }),
         ("@leader ", Command::Leader),
-        ("@status", Command::Status),
+        ("@status", Command::Status { is_current: false }),
         ("@exit\t", Command::Leave),
-        ("@history", Command::History(Query::Last(20))),
-        ("@history 7 ", Command::History(Query::Last(7))),
-        ("@history 1000000", Command::History(Query::Last(10_000))),
+        ("@history", history(Query::Last(20))),
+        ("@history 7 ", history(Query::Last(7))),
+        ("@history 1000000", history(Query::Last(10_000))),
         ("@search two words", Command::Search(Query::Matching("two words".into(), 20, None))),
-        ("@takeover", Command::Takeover { lost: Vec::new() }),
-        ("@takeover yes ", Command::Takeover { lost: vec!["yes".into()] }),
+        ("@takeover", Command::Takeover { lost: Vec::new(), route: TakeoverRoute::AtLeader }),
+        ("@takeover yes ", Command::Takeover { lost: vec!["yes".into()], route: TakeoverRoute::AtLeader }),
         ("@calc 1 + 1", Command::Calc { expression: "1 + 1".into() }),
         ("@MEMBERS", Command::Members),
         ("@Propose tea at five?", Command::Propose { text: "tea at five?".into() }),
@@ -152,7 +154,7 @@ fn each_command_is_known() {
         ("@proposals", Command::Proposals),
         ("@remove Bob", Command::Remove { name: "Bob".into(), with_files: false }),
         ("@remove ana --files", Command::Remove { name: "ana".into(), with_files: true }),
-        ("@invite once ", Command::Invite { seconds: 24 * 60 * 60 }),
+        ("@invite once ", Command::Invite { seconds: Some(24 * 60 * 60) }),
     ] {
         assert_eq!(parse(line), Ok(Typed::Command(command)));
     }

@@ -15,7 +15,7 @@ use crate::command::text::phrases::list;
 use crate::command::text::shown::Shown;
 use crate::command::typed::{Typed, parse_among, parse_piped, private_start};
 use crate::command::wording::Wording;
-use crate::command::{Command, Outcome, RoomCommand, reply};
+use crate::command::{Command, Outcome, RoomCommand, TakeoverRoute, reply};
 use crate::display::clock::now;
 use crate::process::exit::ExitReason;
 use crate::session::tasks::Tasks;
@@ -33,7 +33,8 @@ impl Console {
         }
         // In a pipe the line may be a script's message, but a person who types it means the question.
         if asked.is_some() && self.is_typed && yes_or_no(&draft).is_some() {
-            self.obey(Typed::Command(Command::Takeover { lost: vec![draft] }), asked, tasks).await;
+            let answer = Command::Takeover { lost: vec![draft], route: TakeoverRoute::AtLeader };
+            self.obey(Typed::Command(answer), asked, tasks).await;
             return None;
         }
         let names = known_names(&draft, &self.node).await;
@@ -120,11 +121,11 @@ impl Console {
             Typed::Help if self.attendant.is_some() => self.printer.answer(help::overview()),
             Typed::Help => self.printer.answer(format::help()),
             Typed::Invite => invitation(&self.node).iter().for_each(|shown| self.printer.show(shown)),
-            Typed::Command(Command::Takeover { lost }) if lost.is_empty() => self.ask_for_takeover().await,
-            Typed::Command(Command::Takeover { lost }) => {
+            Typed::Command(Command::Takeover { lost, .. }) if lost.is_empty() => self.ask_for_takeover().await,
+            Typed::Command(Command::Takeover { lost, route }) => {
                 // Nothing can be lost any more, so this needs no question.
                 if self.node.voters().has_healed_without(lost.clone()).await.unwrap_or(false) {
-                    return self.carry_out(Command::Takeover { lost }, tasks).await;
+                    return self.carry_out(Command::Takeover { lost, route }, tasks).await;
                 }
                 match takeover::answer(asked, &lost.join(" "), Instant::now()) {
                     Ok(command) => return self.carry_out(command, tasks).await,
@@ -207,9 +208,11 @@ impl Console {
     async fn ask_for_takeover(&mut self) {
         let awaited = self.node.voters().awaited().await.ok().flatten();
         let route = match awaited {
-            _ if self.attendant.is_none() => takeover::Route::AtLeader,
-            Some(awaited) => takeover::Route::GiveUp(awaited.voters),
-            None => takeover::Route::Forward,
+            // A script has written the command to a pipe.
+            _ if self.attendant.is_none() => TakeoverRoute::AtLeader,
+            Some(awaited) => TakeoverRoute::GiveUp(awaited.voters),
+            // The group has fixed voters, so the command does what the shell's `takeover` does.
+            None => TakeoverRoute::Forward,
         };
         match self.node.status().await {
             Ok(status) => match takeover::ask(&status, route, Instant::now()) {

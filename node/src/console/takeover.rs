@@ -3,11 +3,10 @@
 use std::time::Instant;
 
 use folkmoot::{Name, Status};
-use group::AwaitedVoter;
 
 use super::question::{VALID, yes_or_no};
-use crate::command::Command;
 use crate::command::text::phrases::{count, list};
+use crate::command::{Command, TakeoverRoute};
 
 /// The first command: the missing voters, and the deadline for the second command.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -18,27 +17,16 @@ pub(super) struct Asked {
     until: Instant,
 }
 
-/// Where the command was typed, which decides how the takeover is carried out.
-#[derive(Debug)]
-pub(super) enum Route {
-    /// A script has written it to a pipe. Only the leader takes over then.
-    AtLeader,
-    /// A person has typed it in a group with fixed voters. Any member passes it on, as the shell's `takeover` does.
-    Forward,
-    /// A person has typed it in another group, which waits for these voters. Any member can give them up.
-    GiveUp(Vec<AwaitedVoter>),
-}
-
 /// Handles the first command. Returns the question for the person.
 ///
 /// # Errors
 ///
 /// The group has a quorum, no voter is missing, or this member would have to lead.
-pub(super) fn ask(status: &Status, route: Route, now: Instant) -> Result<(Asked, String), String> {
+pub(super) fn ask(status: &Status, route: TakeoverRoute, now: Instant) -> Result<(Asked, String), String> {
     if status.quorum {
         return Err("there is nothing to take over: messages can be confirmed".into());
     }
-    if let Route::AtLeader = route {
+    if let TakeoverRoute::AtLeader = route {
         match &status.leader {
             Some(leader) if leader.me => {}
             Some(leader) => return Err(format!("only the leader can take over: ask {}", leader.name)),
@@ -46,8 +34,8 @@ pub(super) fn ask(status: &Status, route: Route, now: Instant) -> Result<(Asked,
         }
     }
     let awaited = match &route {
-        Route::GiveUp(voters) => Some(voters.as_slice()),
-        Route::AtLeader | Route::Forward => None,
+        TakeoverRoute::GiveUp(voters) => Some(voters.as_slice()),
+        TakeoverRoute::AtLeader | TakeoverRoute::Forward => None,
     };
     if status.missing.is_empty() || awaited.is_some_and(<[_]>::is_empty) {
         return Err("nobody is missing: a quorum is being found, wait a little".into());
@@ -64,7 +52,7 @@ pub(super) fn ask(status: &Status, route: Route, now: Instant) -> Result<(Asked,
         1 => ", and the message that waits here is confirmed".into(),
         lines => format!(", and the {} that wait here are confirmed", count(lines as u64)),
     };
-    let yes = if let Route::AtLeader = route { "@takeover yes" } else { "yes" };
+    let yes = if let TakeoverRoute::AtLeader = route { "@takeover yes" } else { "yes" };
     let question = format!(
         "{missing} cannot be reached{namesakes}. Take over only if you know that they are dead:\n\
          - if they are, the group goes on without them{waiting}; what only they had is lost, even messages that they saw confirmed\n\
@@ -74,11 +62,7 @@ pub(super) fn ask(status: &Status, route: Route, now: Instant) -> Result<(Asked,
         VALID.as_secs()
     );
     let lost = names(&status.missing).map(str::to_owned).collect();
-    let command = match route {
-        Route::AtLeader => Command::Takeover { lost },
-        Route::Forward => Command::ForwardTakeover { lost },
-        Route::GiveUp(voters) => Command::GiveUp(voters),
-    };
+    let command = Command::Takeover { lost, route };
     Ok((Asked { missing: status.missing.clone(), command, until: now + VALID }, question))
 }
 
@@ -145,12 +129,12 @@ mod tests {
     }
 
     fn asked(now: Instant) -> Option<Asked> {
-        Some(ask(&status(false, Some(("Al", true))), Route::AtLeader, now).unwrap().0)
+        Some(ask(&status(false, Some(("Al", true))), TakeoverRoute::AtLeader, now).unwrap().0)
     }
 
     #[test]
     fn who_asks_reads_who_is_missing_and_what_may_be_lost() {
-        let (_, question) = ask(&status(false, Some(("Al", true))), Route::AtLeader, Instant::now()).unwrap();
+        let (_, question) = ask(&status(false, Some(("Al", true))), TakeoverRoute::AtLeader, Instant::now()).unwrap();
         for part in ["Bob, Carol", "the 2 messages that wait here", "lost", "removals", "`@takeover yes`", "60 s"] {
             assert!(question.contains(part), "{part}: {question}");
         }
@@ -160,19 +144,23 @@ mod tests {
     fn there_is_nothing_to_ask_with_a_quorum_or_away_from_the_leader() {
         let now = Instant::now();
         assert!(
-            ask(&status(true, Some(("Al", true))), Route::AtLeader, now).unwrap_err().contains("nothing to take over")
+            ask(&status(true, Some(("Al", true))), TakeoverRoute::AtLeader, now)
+                .unwrap_err()
+                .contains("nothing to take over")
         );
-        assert!(ask(&status(false, Some(("Dan", false))), Route::AtLeader, now).unwrap_err().contains("ask Dan"));
-        assert!(ask(&status(false, None), Route::AtLeader, now).unwrap_err().contains("nobody leads"));
+        assert!(
+            ask(&status(false, Some(("Dan", false))), TakeoverRoute::AtLeader, now).unwrap_err().contains("ask Dan")
+        );
+        assert!(ask(&status(false, None), TakeoverRoute::AtLeader, now).unwrap_err().contains("nobody leads"));
         let mut nobody = status(false, Some(("Al", true)));
         nobody.missing.clear();
-        assert!(ask(&nobody, Route::AtLeader, now).unwrap_err().contains("nobody is missing"));
+        assert!(ask(&nobody, TakeoverRoute::AtLeader, now).unwrap_err().contains("nobody is missing"));
     }
 
     #[test]
     fn yes_or_the_names_are_an_answer_for_a_minute() {
         let now = Instant::now();
-        let takeover = Command::Takeover { lost: vec!["Bob".into(), "Carol".into()] };
+        let takeover = Command::Takeover { lost: vec!["Bob".into(), "Carol".into()], route: TakeoverRoute::AtLeader };
         for typed in ["yes", "YES ", "y", "bob carol", "Carol, BOB"] {
             assert_eq!(answer(asked(now), typed, now + Duration::from_secs(59)).unwrap(), takeover, "{typed}");
         }

@@ -125,7 +125,7 @@ impl Commands {
                         Ok(Typed::Invite) if matches!(caller, Caller::Owner) => {
                             return shown(plain::invite(&self.node));
                         }
-                        Ok(Typed::Invite) => Ok(Command::Invite { seconds: command::DAY }),
+                        Ok(Typed::Invite) => Ok(Command::Invite { seconds: Some(command::DAY) }),
                         Ok(Typed::Command(Command::Leave)) if self.has_account(caller) => {
                             return failure(&wishes, &CommandError::Invalid(ACCOUNT_STAYS.into()));
                         }
@@ -300,11 +300,11 @@ impl Commands {
             (_, command) if matches!(command.inner(), Command::Send { .. } | Command::Fetch { .. }) => {
                 invalid("on the page, drop or paste a file to send it, and click one to save it")
             }
-            (Caller::Guest(_), Command::Status) => {
+            (Caller::Guest(_), Command::Status { is_current: false }) => {
                 reports::guest_status(&self.node, self.latest.status().await?.as_ref().clone()).await
             }
             // Passes are checked against this view of the guests. The driver may already know the URL that replaces it.
-            (Caller::Guest(_), Command::Web) => {
+            (Caller::Guest(_), Command::Web { is_new: false }) => {
                 command::people::web(&self.node, self.node.lobby().guests().link().ok_or(CommandError::NoPage)?)
             }
             (Caller::Guest(_), question) if question.permission() == Permission::Question => self.ask(question).await,

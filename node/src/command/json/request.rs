@@ -202,6 +202,7 @@ mod tests {
     use folkmoot::Query;
 
     use super::*;
+    use crate::command::TakeoverRoute;
 
     fn reference(line: &str) -> Option<String> {
         Request::parse(line).wishes.reference.map(|reference| reference.get().to_owned())
@@ -210,6 +211,7 @@ mod tests {
     #[test]
     fn each_command_is_read_with_its_fields() {
         let say = |text: &str| Command::say(text);
+        let history = |query| Command::History { query, since: None };
         let msg = Command::Msg { to: "bob".into(), text: "Hi".into(), may_wait: false, key: None, written_at: None };
         for (line, command) in [
             (r#"{"do":"say","text":"Hi"}"#, say("Hi")),
@@ -218,13 +220,13 @@ mod tests {
             (r#"{"do":"msg","to":"bob","text":"Hi"}"#, msg),
             (r#"{"do":"members"}"#, Command::Members),
             (r#"{"do":"leader"}"#, Command::Leader),
-            (r#"{"do":"status"}"#, Command::Status),
+            (r#"{"do":"status"}"#, Command::Status { is_current: false }),
             (r#"{"do":"leave"}"#, Command::Leave),
             (r#"{"do":"events"}"#, Command::Events),
-            (r#"{"do":"history"}"#, Command::History(Query::Last(20))),
-            (r#"{"do":"history","last":3}"#, Command::History(Query::Last(3))),
-            (r#"{"do":"history","last":18446744073709551615}"#, Command::History(Query::Last(10_000))),
-            (r#"{"do":"history","from":7}"#, Command::History(Query::From(Index::new(7).unwrap(), 10_000))),
+            (r#"{"do":"history"}"#, history(Query::Last(20))),
+            (r#"{"do":"history","last":3}"#, history(Query::Last(3))),
+            (r#"{"do":"history","last":18446744073709551615}"#, history(Query::Last(10_000))),
+            (r#"{"do":"history","from":7}"#, history(Query::From(Index::new(7).unwrap(), 10_000))),
             (r#"{"do":"search","words":"a b"}"#, Command::Search(Query::Search("a b".into(), 20, None))),
             (r#"{"do":"search","words":"a","query":"b*"}"#, Command::Search(Query::Matching("b*".into(), 20, None))),
             (r#"{"do":"search","words":"","last":1}"#, Command::Search(Query::Search(String::new(), 1, None))),
@@ -245,9 +247,12 @@ mod tests {
                 },
             ),
             (r#"{"do":"proposals"}"#, Command::Proposals),
-            (r#"{"do":"takeover","lost":["bob"]}"#, Command::Takeover { lost: vec!["bob".into()] }),
-            (r#"{"do":"invite"}"#, Command::Invite { seconds: 86_400 }),
-            (r#"{"do":"invite","seconds":60}"#, Command::Invite { seconds: 60 }),
+            (
+                r#"{"do":"takeover","lost":["bob"]}"#,
+                Command::Takeover { lost: vec!["bob".into()], route: TakeoverRoute::AtLeader },
+            ),
+            (r#"{"do":"invite"}"#, Command::Invite { seconds: Some(86_400) }),
+            (r#"{"do":"invite","seconds":60}"#, Command::Invite { seconds: Some(60) }),
             (r#"{"do":"remove","name":"bob"}"#, Command::Remove { name: "bob".into(), with_files: false }),
             (r#"{"do":"remove","name":"ana","files":true}"#, Command::Remove { name: "ana".into(), with_files: true }),
             (

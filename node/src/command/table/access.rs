@@ -116,8 +116,8 @@ EXAMPLES:
 
 fn web(given: &mut dyn Arguments) -> Result<Command, String> {
     Ok(match given.one_of(&["new", "close", "open"])? {
-        None => Command::Web,
-        Some("new") => Command::NewWeb,
+        None => Command::Web { is_new: false },
+        Some("new") => Command::Web { is_new: true },
         Some(switch) => Command::People(PeopleCommand::SetClosed(switch == "close")),
     })
 }

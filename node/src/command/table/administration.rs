@@ -7,7 +7,7 @@
 use super::parameters::NAME;
 use super::{DAY, MAX_INVITED};
 use crate::command::Command;
-use crate::command::arguments::Arguments;
+use crate::command::arguments::{Arguments, TakeoverRoute};
 use crate::command::definition::{
     Definition, Parameter, Parser, Report, Section, Subcommand, Syntax, Topic, ValueKind, Wait, define,
 };
@@ -50,7 +50,7 @@ pub(super) static COMMANDS: &[Definition] = &[
             .reports(Report::Takeover),
     ),
     define("status")
-        .read_by(|given| Ok(if given.switch("current")? { Command::CurrentStatus } else { Command::Status }))
+        .read_by(|given| Ok(Command::Status { is_current: given.switch("current")? }))
         .typed("", "this member's links, its leader, what is confirmed, whether there is a quorum")
         .in_terminal_help(Topic::Health, 1, &["status"])
         .in_shell(
@@ -134,16 +134,17 @@ fn allow(given: &mut dyn Arguments) -> Result<Command, String> {
 
 fn invite(given: &mut dyn Arguments) -> Result<Command, String> {
     if given.switch("reusable")? {
-        return Ok(Command::InviteAll);
+        return Ok(Command::Invite { seconds: None });
     }
     let seconds = given.number("seconds")?.unwrap_or(DAY);
     if !(1..=MAX_INVITED).contains(&seconds) {
         return Err(format!("an invitation lasts for 1 to {MAX_INVITED} seconds, not {seconds}"));
     }
-    Ok(Command::Invite { seconds })
+    Ok(Command::Invite { seconds: Some(seconds) })
 }
 
 fn takeover(given: &mut dyn Arguments) -> Result<Command, String> {
     let lost = given.names("lost")?;
-    Ok(if given.switch("forward")? { Command::ForwardTakeover { lost } } else { Command::Takeover { lost } })
+    let route = if given.switch("forward")? { TakeoverRoute::Forward } else { TakeoverRoute::AtLeader };
+    Ok(Command::Takeover { lost, route })
 }

@@ -80,25 +80,19 @@ fn history(given: &mut dyn Arguments) -> Result<Command, String> {
     if let Some(id) = given.option("message")? {
         return Ok(Command::Find(parse(&id, "the id of a message")?));
     }
+    let mut since = None;
     let query = match (given.number("last"), given.place("from"), given.place("before")?) {
         (last, Ok(None), None) => Query::Last(lines(last?)),
         (last, Ok(None), Some(before)) => Query::Before(before, lines(last?)),
         (Ok(None), Ok(Some(from)), None) => {
             let most = lines(given.number("limit")?.or(Some(u64::MAX)));
-            match given.number("since_ms")? {
-                Some(time) => {
-                    return Ok(Command::Since(
-                        Timestamp::from_millis(time),
-                        continued(Query::From(from, most), given)?,
-                    ));
-                }
-                None => Query::From(from, most),
-            }
+            since = given.number("since_ms")?.map(Timestamp::from_millis);
+            Query::From(from, most)
         }
         (Ok(None), Err(invalid), _) => return Err(invalid),
         _ => return Err("the field \"from\" excludes \"last\" and \"before\"".into()),
     };
-    continued(query, given).map(Command::History)
+    Ok(Command::History { query: continued(query, given)?, since })
 }
 
 /// Adds the unconfirmed message beyond which a query continues, if one is given.
