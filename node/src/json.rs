@@ -65,7 +65,7 @@ impl FrontEnd for Json {
         let unread = output.waiting();
         let answer = move |reply: &Outcome| _ = output.line(&outcome(&wishes, reply, &node));
         match command {
-            Ok(command) => tasks.carry_out(command, &self.node, unread, answer).await,
+            Ok(invocation) => tasks.carry_out(invocation, &self.node, unread, answer).await,
             Err(invalid) => {
                 answer(&Err(CommandError::Bad(invalid)));
                 None

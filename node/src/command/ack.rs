@@ -133,7 +133,7 @@ impl Taker<'_> {
 
 /// Returns true if a command sends the single word `ack`, which its author has probably meant as `/ack`.
 pub(crate) fn is_bare_word(command: &Command) -> bool {
-    let Command::Say { text, .. } = command.inner() else { return false };
+    let Command::Say { text, .. } = command else { return false };
     // The page puts the label of a room in front, and a phone's keyboard may add a capital and a full stop.
     let word = strip_label(text).trim().trim_end_matches(['.', '!']);
     word.eq_ignore_ascii_case(Reaction::ACK)

@@ -2,7 +2,8 @@
 //!
 //! [`table`] has their names, arguments and help, and [`rules`] says who may run them.
 //!
-//! A front end reads the [`Arguments`] in its own form, and shows the [`Outcome`] in its own way.
+//! A front end reads the [`Arguments`] in its own form, runs the command as an [`Invocation`], and shows the
+//! [`Outcome`] in its own way.
 
 pub(crate) mod ack;
 mod aftermath;
@@ -22,6 +23,7 @@ mod files;
 mod handles;
 mod held;
 mod hooks;
+mod invocation;
 pub(crate) mod json;
 pub(crate) mod level_watch;
 mod lost;
@@ -46,9 +48,7 @@ pub(crate) mod wording;
 
 use std::path::PathBuf;
 
-use folkmoot::{
-    AccountError, Level, MessageId, MessageKey, Node, PeerId, Person, Query, Status, Timestamp, User, VoteError,
-};
+use folkmoot::{Level, MessageId, MessageKey, Node, PeerId, Query, Status, Timestamp, User, VoteError};
 
 pub(crate) use self::arguments::level;
 pub(crate) use self::arguments::{Arguments, Destination, Motion, RoomCommand, TakeoverRoute, Target};
@@ -58,6 +58,7 @@ pub(crate) use self::definition::{Form, Handling, Report, Wait};
 pub(crate) use self::error::{BadCommand, CommandError};
 pub(crate) use self::files::resolve_file;
 pub(crate) use self::held::{Held, LockRequest, OnceRequest, Promises, Withdrawal};
+pub(crate) use self::invocation::Invocation;
 pub(crate) use self::reply::{Outcome, Reply};
 pub(crate) use self::rooms::without_oldest;
 pub(crate) use self::rules::Permission;
@@ -110,8 +111,6 @@ pub(crate) enum Command {
     TakeAlert(String),
     GiveBackAlert(String),
     Room(RoomCommand),
-    /// A command that [takes a room](Self::takes_room), with that room's name.
-    InRoom(String, Box<Command>),
     Send {
         path: PathBuf,
     },
@@ -211,66 +210,9 @@ impl Command {
         Self::Say { text: text.into(), reply_to: None, key: None }
     }
 
-    /// Returns the command as a person means it who has typed it in a room. A reply stays with the message it answers.
-    pub(crate) fn in_room(self, room: Option<String>) -> Self {
-        match room {
-            Some(room) if self.takes_room() && !matches!(self, Self::Say { reply_to: Some(_), .. }) => {
-                Self::InRoom(room, self.into())
-            }
-            _ => self,
-        }
-    }
-
-    /// Returns the command without its room.
-    pub(crate) fn inner(&self) -> &Self {
-        if let Self::InRoom(_, command) = self { command } else { self }
-    }
-
-    pub(crate) fn split(self) -> (Option<String>, Self) {
-        if let Self::InRoom(room, command) = self { (Some(room), *command) } else { (None, self) }
-    }
-
-    /// Carries out the command for a user of this member, if it is permitted.
-    pub(crate) async fn run_as(self, user: &User, node: &Node) -> Outcome {
-        match self.permission() {
-            Permission::MembersOnly => Err(members_only(node).await),
-            _ => self.run_for(Some(user), node).await,
-        }
-    }
-
-    /// Carries out a [moderation](Self::is_moderation) for a moderator, who may be a user of another member.
-    pub(crate) async fn moderate(self, moderator: Person, node: &Node) -> Outcome {
-        let name = node.lobby().guests().moderator(moderator).cloned().ok_or(AccountError::NotModerator)?;
-        let (room, command) = self.split();
-        match command {
-            Self::Topic(text) => rooms::topic(node, room.as_deref(), text, Some(name)).await,
-            Self::Room(command) => command.run(node, Some(name)).await,
-            Self::Retract { message } => Author::new(node, None, None).take_down(moderator, message).await,
-            Self::Remove { name, .. } => removal::remove_as(node, moderator, name).await,
-            Self::People(close @ PeopleCommand::SetClosed(true)) => close.run(node).await,
-            _ => Err(members_only(node).await),
-        }
-    }
-
-    /// Carries out the command.
-    pub(crate) async fn run(self, node: &Node) -> Outcome {
-        self.run_for(None, node).await
-    }
-
-    /// Carries out a command that a user is permitted, or any for the member itself.
-    async fn run_for(self, user: Option<&User>, node: &Node) -> Outcome {
-        let (room, command) = self.split();
-        if command.grants_access() {
-            reread::reread_secrets().await;
-        }
-        let outcome = command.dispatch(room.as_deref(), user, node).await;
-        failed_disks::explain(outcome, node).await
-    }
-
     async fn dispatch(self, room: Option<&str>, user: Option<&User>, node: &Node) -> Outcome {
         let author = Author::new(node, user, room);
         Ok(match self {
-            Self::InRoom(..) => return Err(CommandError::Invalid("a command takes only one room".into())),
             Self::Say { text, reply_to, key } => author.post(&text, reply_to, key).await?,
             Self::Msg { to, text, may_wait: false, key, .. } => messages::msg(node, user, to, text, key).await?,
             Self::Msg { to, text, may_wait: true, key, written_at } => {

@@ -25,7 +25,6 @@ impl Command {
     fn rules(&self) -> (Permission, bool) {
         use Permission::{MembersOnly, Personal, Question};
         match self {
-            Self::InRoom(_, command) => command.rules(),
             // These keep their order, because the next command may depend on them.
             Self::React { .. }
             | Self::Ack { .. }
@@ -83,7 +82,7 @@ impl Command {
     /// Returns true if a moderator can do more with the command than other guests.
     pub(crate) fn is_moderation(&self) -> bool {
         matches!(
-            self.inner(),
+            self,
             Self::Topic(Some(_))
                 | Self::Room(RoomCommand::Change(..))
                 | Self::Remove { .. }
@@ -95,12 +94,12 @@ impl Command {
     /// Returns true if nothing happens twice when the command is carried out again.
     pub(crate) fn is_repeatable(&self) -> bool {
         // The key of a private message may be known only to the member that has sent it.
-        !matches!(self.inner(), Self::Say { key: None, .. } | Self::Msg { .. })
+        !matches!(self, Self::Say { key: None, .. } | Self::Msg { .. })
     }
 
     /// Returns true if the reply is a page of the history, which may be long.
     pub(crate) fn returns_page(&self) -> bool {
-        matches!(self.inner(), Self::History { .. } | Self::Search { .. } | Self::Files | Self::Alerts)
+        matches!(self, Self::History { .. } | Self::Search { .. } | Self::Files | Self::Alerts)
     }
 
     /// Returns true if the reply is a link or an invitation, which ends with the secret that it was issued under.

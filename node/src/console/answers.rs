@@ -16,7 +16,7 @@ use crate::command::text::message::{Row, View};
 use crate::command::text::shown::Shown;
 use crate::command::text::{files, history, notices};
 use crate::command::wording::Wording;
-use crate::command::{Author, Command, CommandError, Outcome, Reply, Target, ack, reply};
+use crate::command::{Author, Command, CommandError, Invocation, Outcome, Reply, Target, ack, reply};
 use crate::display::clock::{Clock, now};
 use crate::process::exit::ExitReason;
 use crate::session::tasks::{Answer, Tasks};
@@ -44,15 +44,14 @@ pub(super) enum Next {
 }
 
 impl Answers {
-    pub(super) async fn carry_out(&self, command: Command, tasks: &mut Tasks) -> Next {
+    pub(super) async fn carry_out(&self, invocation: Invocation, tasks: &mut Tasks) -> Next {
+        let command = &invocation.command;
         // A reply to a private message is private, and waits too.
         let may_wait = matches!(command, Command::Msg { may_wait: true, .. } | Command::Say { reply_to: Some(_), .. });
-        let is_answer = matches!(&command, Command::Msg { to, .. } if Name::id_in(to).is_some());
-        let has_draft = matches!(
-            command.inner(),
-            Command::Say { .. } | Command::Edit { .. } | Command::Topic(Some(_)) | Command::Room(_)
-        );
-        let is_bare_ack = ack::is_bare_word(&command);
+        let is_answer = matches!(command, Command::Msg { to, .. } if Name::id_in(to).is_some());
+        let has_draft =
+            matches!(command, Command::Say { .. } | Command::Edit { .. } | Command::Topic(Some(_)) | Command::Room(_));
+        let is_bare_ack = ack::is_bare_word(command);
         let (report, refused) = oneshot::channel();
         let answers = self.clone();
         let prepare = move |outcome: Outcome| async move {
@@ -70,7 +69,7 @@ impl Answers {
                 lines.iter().for_each(|line| answers.printer.show(line));
             }) as Answer
         };
-        if let Some(reason) = tasks.carry_out_with(command, &self.node, self.printer.waiting(), prepare).await {
+        if let Some(reason) = tasks.carry_out_with(invocation, &self.node, self.printer.waiting(), prepare).await {
             return Next::Leave(reason);
         }
         if may_wait {

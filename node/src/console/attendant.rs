@@ -15,7 +15,7 @@ use super::printer::Printer;
 use super::privacy::{Doubt, Privacy};
 use super::reading::Reading;
 use super::removal::Met;
-use super::shorthand::{self, Expanded};
+use super::shorthand;
 use super::terminal::Terminal;
 use super::undelivered::Undelivered;
 use super::unseen::digest::Entries;
@@ -51,6 +51,19 @@ pub(super) struct Attendant {
 enum Warned {
     Sending { draft: String, doubt: Doubt },
     Leaving,
+}
+
+/// What a draft asks for.
+pub(super) struct Meaning {
+    pub(super) typed: Typed,
+    /// The room that the draft names, as in `/history #db`.
+    pub(super) room: Option<String>,
+}
+
+impl From<Typed> for Meaning {
+    fn from(typed: Typed) -> Self {
+        Self { typed, room: None }
+    }
 }
 
 /// Why a draft was not carried out.
@@ -170,21 +183,26 @@ impl Attendant {
     /// # Errors
     ///
     /// The draft is invalid, or the person must first read a warning.
-    pub(super) async fn read(&mut self, draft: &str, names: &[Name]) -> Result<Typed, Refusal> {
+    pub(super) async fn read(&mut self, draft: &str, names: &[Name]) -> Result<Meaning, Refusal> {
         let warned = self.warned.take();
+        let mut room = None;
         let (command, doubt) = match typed::answer(draft, names) {
             Some(text) => self.answer(text)?,
-            None => match self.parse(draft, names).await? {
-                Typed::Command(Command::Leave) => {
-                    self.warned = warned;
-                    return Ok(Typed::Command(Command::Leave));
+            None => {
+                let expanded = shorthand::expand(draft, names, &self.node).await.map_err(|reason| self.hold(reason))?;
+                room = expanded.room;
+                match self.parse(draft, &expanded.line, names).await? {
+                    Typed::Command(Command::Leave) => {
+                        self.warned = warned;
+                        return Ok(Typed::Command(Command::Leave).into());
+                    }
+                    Typed::Command(command) => {
+                        let doubt = self.privacy.doubt(&command, draft);
+                        (command, doubt)
+                    }
+                    other => return Ok(other.into()),
                 }
-                Typed::Command(command) => {
-                    let doubt = self.privacy.doubt(&command, draft);
-                    (command, doubt)
-                }
-                other => return Ok(other),
-            },
+            }
         };
         if let Some(doubt) = doubt {
             let again = if self.terminal.moves_cursor { "press Enter again" } else { "enter it again" };
@@ -196,7 +214,7 @@ impl Attendant {
             }
         }
         self.privacy.handle_sent(&command, draft);
-        Ok(Typed::Command(command))
+        Ok(Meaning { typed: Typed::Command(command), room })
     }
 
     /// Notes an input that is not [read](Self::read) here. A warning is overruled only by the very next input.
@@ -228,13 +246,12 @@ impl Attendant {
         Ok((command, to.doubt))
     }
 
-    async fn parse(&self, draft: &str, names: &[Name]) -> Result<Typed, Refusal> {
-        let expanded = shorthand::expand(draft, names, &self.node).await;
-        let Expanded { line, room } = expanded.map_err(|reason| self.hold(reason))?;
-        if let Some(command) = shorthand::fetch_here(&line) {
+    /// Parses the `line` to which a draft was [expanded](shorthand::expand).
+    async fn parse(&self, draft: &str, line: &str, names: &[Name]) -> Result<Typed, Refusal> {
+        if let Some(command) = shorthand::fetch_here(line) {
             return Ok(Typed::Command(command));
         }
-        let parsed = typed::parse_among(&line, self.terminal.began_command(), names);
+        let parsed = typed::parse_among(line, self.terminal.began_command(), names);
         match parsed.map_err(|complaint| habits::reword(draft, complaint)) {
             Ok(Typed::Command(Command::Fetch { file, output: Destination::Path(path) })) if path.is_dir() => {
                 Ok(Typed::Command(Command::Fetch { file, output: Destination::Folder(path) }))
@@ -248,7 +265,6 @@ impl Attendant {
                 }
                 Ok(Typed::Command(Command::Msg { to, text, may_wait: true, key, written_at }))
             }
-            Ok(Typed::Command(command)) => Ok(Typed::Command(command.in_room(room))),
             Ok(typed) => Ok(typed),
             Err(reason) if shorthand::arguments(draft, &["edit", "room"], names).is_some() => Err(self.hold(reason)),
             Err(reason) => Err(match self.privacy.recipient(None) {

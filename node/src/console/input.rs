@@ -5,7 +5,7 @@ use std::time::Instant;
 use folkmoot::{Name, RoomError, text};
 
 use super::answers::{self, Next};
-use super::attendant::Refusal;
+use super::attendant::{Meaning, Refusal};
 use super::habits::{self, Habit, Local};
 use super::question::{Question, deletes_files, yes_or_no};
 use super::{Console, help, lost, shorthand, takeover};
@@ -15,7 +15,7 @@ use crate::command::text::phrases::list;
 use crate::command::text::shown::Shown;
 use crate::command::typed::{Typed, parse_among, parse_piped, private_start};
 use crate::command::wording::Wording;
-use crate::command::{Command, Outcome, RoomCommand, TakeoverRoute, reply};
+use crate::command::{Command, Invocation, Outcome, RoomCommand, TakeoverRoute, reply};
 use crate::display::clock::now;
 use crate::process::exit::ExitReason;
 use crate::session::tasks::Tasks;
@@ -26,7 +26,7 @@ impl Console {
         let asked = self.asked.take();
         if let Some(answer) = self.question.take().and_then(|question| question.answer(&draft, Instant::now())) {
             match answer {
-                Ok(command) => _ = self.carry_out(command, tasks).await,
+                Ok(command) => _ = self.carry_out(command.into(), tasks).await,
                 Err(why_not) => self.printer.complain(why_not),
             }
             return None;
@@ -34,7 +34,7 @@ impl Console {
         // In a pipe the line may be a script's message, but a person who types it means the question.
         if asked.is_some() && self.is_typed && yes_or_no(&draft).is_some() {
             let answer = Command::Takeover { lost: vec![draft], route: TakeoverRoute::AtLeader };
-            self.obey(Typed::Command(answer), asked, tasks).await;
+            self.obey(Typed::Command(answer).into(), asked, tasks).await;
             return None;
         }
         let names = known_names(&draft, &self.node).await;
@@ -48,17 +48,17 @@ impl Console {
         }
         let refuse = |reason| Refusal { reason, keeps_draft: false };
         let read = match (self.habit(&draft, &names), &mut self.attendant) {
-            (Some(Habit::Run(command)), _) => Ok(Typed::Command(command)),
+            (Some(Habit::Run(command)), _) => Ok(Typed::Command(command).into()),
             (Some(Habit::Misused(reason)), _) => Err(Refusal { reason, keeps_draft: draft.trim_end().contains('\n') }),
             (Some(Habit::Local(request)), _) => {
                 self.serve(request).await;
                 return None;
             }
             (None, Some(attendant)) => attendant.read(&draft, &names).await,
-            (None, None) if self.is_typed => parse_among(&draft, false, &names).map_err(refuse),
-            (None, None) => parse_piped(&draft, &names).map_err(refuse),
+            (None, None) if self.is_typed => parse_among(&draft, false, &names).map(Meaning::from).map_err(refuse),
+            (None, None) => parse_piped(&draft, &names).map(Meaning::from).map_err(refuse),
         };
-        let is_private = matches!(read, Ok(Typed::Command(Command::Msg { .. })));
+        let is_private = matches!(read, Ok(Meaning { typed: Typed::Command(Command::Msg { .. }), .. }));
         // A private draft that is held back keeps its own warning.
         let is_held = read.is_err() && private_start(&draft).is_some();
         if self.is_typed
@@ -69,7 +69,7 @@ impl Console {
             return self.complain(&objection);
         }
         match read {
-            Ok(typed) => match self.obey(typed, asked, tasks).await {
+            Ok(meaning) => match self.obey(meaning, asked, tasks).await {
                 Next::Leave(reason) => Some(reason),
                 Next::KeepDraft if self.can_keep_draft() => {
                     self.kept = draft;
@@ -115,8 +115,8 @@ impl Console {
     }
 
     /// Carries out a typed line. Replies from other members appear when they arrive.
-    async fn obey(&mut self, typed: Typed, asked: Option<takeover::Asked>, tasks: &mut Tasks) -> Next {
-        match typed {
+    async fn obey(&mut self, meaning: Meaning, asked: Option<takeover::Asked>, tasks: &mut Tasks) -> Next {
+        match meaning.typed {
             Typed::Nothing => {}
             Typed::Help if self.attendant.is_some() => self.printer.answer(help::overview()),
             Typed::Help => self.printer.answer(format::help()),
@@ -125,10 +125,10 @@ impl Console {
             Typed::Command(Command::Takeover { lost, route }) => {
                 // Nothing can be lost any more, so this needs no question.
                 if self.node.voters().has_healed_without(lost.clone()).await.unwrap_or(false) {
-                    return self.carry_out(Command::Takeover { lost, route }, tasks).await;
+                    return self.carry_out(Command::Takeover { lost, route }.into(), tasks).await;
                 }
                 match takeover::answer(asked, &lost.join(" "), Instant::now()) {
-                    Ok(command) => return self.carry_out(command, tasks).await,
+                    Ok(command) => return self.carry_out(command.into(), tasks).await,
                     Err(why_not) => self.printer.complain(why_not),
                 }
             }
@@ -146,30 +146,30 @@ impl Console {
                 self.question = lost::ask(&name, &self.node, &self.printer).await;
             }
             Typed::Command(Command::Room(RoomCommand::Show(name))) => return self.choose_room(name).await,
-            Typed::Command(command) => return self.carry_out(self.rooms.direct(command), tasks).await,
+            Typed::Command(command) => return self.carry_out(self.rooms.direct(command, meaning.room), tasks).await,
         }
         Next::Prompt
     }
 
-    async fn carry_out(&self, command: Command, tasks: &mut Tasks) -> Next {
+    async fn carry_out(&self, invocation: Invocation, tasks: &mut Tasks) -> Next {
         let node = self.node.clone();
         let printer = self.printer.clone();
         if let Some(attendant) = &self.attendant {
-            if command == Command::Room(RoomCommand::List) {
+            if invocation.command == Command::Room(RoomCommand::List) {
                 match tasks.run_until(attendant.reading.list_rooms()).await {
                     Ok(rooms) => printer.answer(rooms),
                     Err(error) => printer.complain(text::escape(&error.to_string())),
                 }
                 return Next::Prompt;
             }
-            return attendant.answers(printer).carry_out(command, tasks).await;
+            return attendant.answers(printer).carry_out(invocation, tasks).await;
         }
         let answer = move |outcome: &Outcome| {
             reply::shown(outcome, &node, Ids::Whole, Wording::ForScripts, now())
                 .iter()
                 .for_each(|shown| printer.show(shown));
         };
-        tasks.carry_out(command, &self.node, self.printer.waiting(), answer).await.map_or(Next::Prompt, Next::Leave)
+        tasks.carry_out(invocation, &self.node, self.printer.waiting(), answer).await.map_or(Next::Prompt, Next::Leave)
     }
 
     /// The next line is read only after this, so it goes to the chosen room however soon it was typed.

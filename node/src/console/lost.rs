@@ -7,7 +7,7 @@ use super::printer::Printer;
 use super::question::{Question, VALID};
 use crate::command::text::format::Ids;
 use crate::command::wording::Wording;
-use crate::command::{Command, CommandError, Outcome, Reply, reply};
+use crate::command::{Command, CommandError, Invocation, Outcome, Reply, reply};
 use crate::display::clock::now;
 
 /// Asks before `@remove NAME --lost`, or says why that does not apply.
@@ -26,7 +26,7 @@ pub(super) async fn ask(given: &str, node: &Node, printer: &Printer) -> Option<Q
 /// Carries out a plain `@remove`, which must not wait for an answer, and then asks if the group still needs that vote.
 pub(super) async fn remove_and_ask(name: String, answers: &Answers) -> Option<Question> {
     let Answers { node, printer, .. } = answers;
-    let outcome = Command::Remove { name, with_files: false }.run(node).await;
+    let outcome = Invocation::from(Command::Remove { name, with_files: false }).run(node).await;
     answers.lines(&outcome, false).await.iter().for_each(|line| printer.show(line));
     match outcome {
         Ok(Reply::Removed { id, .. }) => Some(pose(id, &awaited_name(id, node).await?, printer)),

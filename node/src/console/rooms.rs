@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use folkmoot::text::{escape, quote};
 use folkmoot::{Node, Room, RoomError, RoomName, Timestamp};
 
-use crate::command::Command;
 use crate::command::text::rooms::describe;
 use crate::command::text::shown::Shown;
+use crate::command::{Command, Invocation};
 
 pub(super) struct Rooms {
     /// `None` for the main room.
@@ -61,14 +61,15 @@ impl Rooms {
         Some(Shown::News(format!("**{by} {change}**")))
     }
 
-    /// Directs a command that writes to the chosen room. All others concern every room, as the screen does.
-    pub(super) fn direct(&self, command: Command) -> Command {
-        match command {
-            Command::Say { .. } | Command::Send { .. } | Command::Topic(_) | Command::Ack { message: None, .. } => {
-                command.in_room(self.chosen.clone())
-            }
-            other => other,
-        }
+    /// Directs a command to the room that its line has `named`. Without one, a command that writes goes to the chosen
+    /// room, and all others concern every room, as the screen does.
+    pub(super) fn direct(&self, command: Command, named: Option<String>) -> Invocation {
+        let writes = matches!(
+            command,
+            Command::Say { .. } | Command::Send { .. } | Command::Topic(_) | Command::Ack { message: None, .. }
+        );
+        let room = if named.is_none() && writes { self.chosen.clone() } else { named };
+        Invocation::typed_in(room, command)
     }
 
     /// Returns what follows the person's name in the prompt.

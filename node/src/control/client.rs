@@ -25,7 +25,7 @@ use super::events::Subscription;
 use super::held::{self, Holdings};
 use super::streams::{self, Piece, Transfer};
 use crate::command::json::{Request, failure};
-use crate::command::{Command, CommandError};
+use crate::command::{Command, CommandError, Invocation};
 use crate::session::client_limit::{ClientLimit, Permit, Purpose};
 use crate::stdio::stdin::{Input, Partial};
 use crate::stdio::stdout::MAX_WAITING_BYTES;
@@ -231,18 +231,18 @@ impl<'a> Client<'a> {
         self.is_cancellable = false;
         self.transfer = None;
         match request.command {
-            Ok(Command::Streamed(command)) => {
+            Ok(Invocation { command: Command::Streamed(command), .. }) => {
                 self.is_cancellable = true;
                 let (transfer, answer) = streams::begin(command, request.wishes, self.node);
                 self.transfer = Some(transfer);
                 self.answer = answer.boxed_local().fuse();
             }
-            Ok(Command::Held(command)) => {
+            Ok(Invocation { command: Command::Held(command), .. }) => {
                 self.is_cancellable = command.is_cancellable();
                 let answer = self.holdings.clone().answer(command, request.wishes, self.node, &self.places.holders);
                 self.answer = answer.boxed_local().fuse();
             }
-            Ok(Command::Events) => self.follow_events(request).await,
+            Ok(Invocation { command: Command::Events, .. }) => self.follow_events(request).await,
             _ => self.answer = request.answer(self.node).boxed_local().fuse(),
         }
     }

@@ -388,7 +388,7 @@ mod tests {
             let mut session = Session { node: node.clone(), events, input, output, tasks: Tasks::default() };
             for command in commands {
                 let answers = notes.clone();
-                session.tasks.carry_out(command, &node, 0, move |_| answers.add("reply")).await;
+                session.tasks.carry_out(command.into(), &node, 0, move |_| answers.add("reply")).await;
             }
             session.answer(&mut notes).await;
             session.catch_up(&mut notes).await;

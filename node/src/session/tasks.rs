@@ -8,7 +8,7 @@ use futures::stream::{FuturesUnordered, SelectNextSome};
 use futures::{FutureExt as _, StreamExt as _, select_biased};
 
 use crate::command::paging::MAX_BEFORE_PAGE_BYTES;
-use crate::command::{Command, CommandError, Outcome, Reply};
+use crate::command::{CommandError, Invocation, Outcome, Reply};
 use crate::process::exit::ExitReason;
 
 /// The commands that wait for others, which may take long and run beside the session. Each ends with its answer, which
@@ -29,34 +29,34 @@ impl Tasks {
     /// of the answer.
     pub(crate) async fn carry_out(
         &mut self,
-        command: Command,
+        invocation: Invocation,
         node: &Node,
         unread: usize,
         answer: impl FnOnce(&Outcome) + Send + 'static,
     ) -> Option<ExitReason> {
         let prepare = |outcome| future::ready(Box::new(move || answer(&outcome)) as Answer);
-        self.carry_out_with(command, node, unread, prepare).await
+        self.carry_out_with(invocation, node, unread, prepare).await
     }
 
     /// Does the same for an answer that takes further questions to `prepare`.
     pub(crate) async fn carry_out_with<F: Future<Output = Answer> + Send>(
         &mut self,
-        command: Command,
+        invocation: Invocation,
         node: &Node,
         unread: usize,
         prepare: impl FnOnce(Outcome) -> F + Send + 'static,
     ) -> Option<ExitReason> {
-        if command.returns_page() && unread > MAX_BEFORE_PAGE_BYTES {
+        if invocation.command.returns_page() && unread > MAX_BEFORE_PAGE_BYTES {
             (prepare(Err(CommandError::Unread)).await)();
-        } else if !command.waits() {
-            match command.run(node).await {
+        } else if !invocation.command.waits() {
+            match invocation.run(node).await {
                 Ok(Reply::Leaving) => return Some(ExitReason::Asked),
                 outcome => (prepare(outcome).await)(),
             }
         } else if self.0.len() < Self::MAX_OPEN {
             let node = node.clone();
             let mut task = async move {
-                let outcome = command.run(&node).await;
+                let outcome = invocation.run(&node).await;
                 prepare(outcome).await
             }
             .boxed();

@@ -37,7 +37,9 @@ use crate::command::text::level::TakenBack;
 use crate::command::typed::Typed;
 use crate::command::wire::{Kind, Text};
 use crate::command::wording::Wording;
-use crate::command::{self, BadCommand, Command, CommandError, Outcome, Permission, Reply, ack, plain, reports};
+use crate::command::{
+    self, BadCommand, Command, CommandError, Invocation, Outcome, Permission, Reply, ack, plain, reports,
+};
 
 /// The most questions of guests that wait for other members, or for the disk.
 const MAX_OPEN: usize = 64;
@@ -125,7 +127,7 @@ impl Commands {
                         Ok(Typed::Invite) if matches!(caller, Caller::Owner) => {
                             return shown(plain::invite(&self.node));
                         }
-                        Ok(Typed::Invite) => Ok(Command::Invite { seconds: Some(command::DAY) }),
+                        Ok(Typed::Invite) => Ok(Command::Invite { seconds: Some(command::DAY) }.into()),
                         Ok(Typed::Command(Command::Leave)) if self.has_account(caller) => {
                             return failure(&wishes, &CommandError::Invalid(ACCOUNT_STAYS.into()));
                         }
@@ -135,14 +137,15 @@ impl Commands {
             }
             _ => {}
         }
-        pass.is_leaving.set(matches!(parsed, Ok(Command::Leave)));
-        let is_bare_ack = wishes.wording == Wording::ForPeople && parsed.as_ref().is_ok_and(ack::is_bare_word);
+        pass.is_leaving.set(matches!(parsed, Ok(Invocation { command: Command::Leave, .. })));
+        let is_bare_ack =
+            wishes.wording == Wording::ForPeople && parsed.as_ref().is_ok_and(|it| ack::is_bare_word(&it.command));
         let done = match (parsed, caller) {
-            (Ok(command), Caller::Guest(guest)) => match self.act_as(guest, command, from, line).await {
+            (Ok(invocation), Caller::Guest(guest)) => match self.act_as(guest, invocation, from, line).await {
                 Either::Left(done) => done,
                 Either::Right(answer_of_home) => return answer_of_home,
             },
-            (Ok(command), _) => self.run(caller, command, from).await,
+            (Ok(invocation), _) => self.run(caller, invocation, from).await,
             (Err(bad), _) => Err(bad.into()),
         };
         if is_bare_ack
@@ -163,10 +166,11 @@ impl Commands {
     async fn act_as(
         &self,
         guest: &Guest,
-        command: Command,
+        invocation: Invocation,
         from: Option<SocketAddr>,
         line: &str,
     ) -> Either<Outcome, String> {
+        let command = &invocation.command;
         let moderates = command.is_moderation() && self.node.lobby().guests().moderator(guest.person).is_some();
         let is_personal = command.permission() == Permission::Personal;
         let is_seen = moderates || is_personal && !matches!(command, Command::Waiting | Command::Leave);
@@ -178,7 +182,7 @@ impl Commands {
         }
         // None of this needs the guest's home.
         if moderates {
-            return Either::Left(command.moderate(guest.person, &self.node).await);
+            return Either::Left(invocation.moderate(guest.person, &self.node).await);
         }
         let mut forwarded = None;
         if is_personal && let Some(home) = self.home(guest.person, from).await {
@@ -187,7 +191,7 @@ impl Commands {
         Either::Left(match forwarded {
             Some(Some(answer)) => return Either::Right(answer),
             Some(None) if !command.is_repeatable() => Err(CommandError::Unanswered),
-            _ => self.run(&Caller::Guest(guest.clone()), command, from).await,
+            _ => self.run(&Caller::Guest(guest.clone()), invocation, from).await,
         })
     }
 
@@ -292,12 +296,12 @@ impl Commands {
     }
 
     /// Carries out a command for the owner, or as a guest.
-    async fn run(&self, caller: &Caller, command: Command, from: Option<SocketAddr>) -> Outcome {
+    async fn run(&self, caller: &Caller, invocation: Invocation, from: Option<SocketAddr>) -> Outcome {
         let invalid = |why: &str| Err(CommandError::Invalid(why.into()));
-        match (caller, command) {
+        match (caller, &invocation.command) {
             (_, Command::Events) => invalid("the events are at /events"),
             // A browser must never name a path on this machine.
-            (_, command) if matches!(command.inner(), Command::Send { .. } | Command::Fetch { .. }) => {
+            (_, Command::Send { .. } | Command::Fetch { .. }) => {
                 invalid("on the page, drop or paste a file to send it, and click one to save it")
             }
             (Caller::Guest(_), Command::Status { is_current: false }) => {
@@ -307,9 +311,9 @@ impl Commands {
             (Caller::Guest(_), Command::Web { is_new: false }) => {
                 command::people::web(&self.node, self.node.lobby().guests().link().ok_or(CommandError::NoPage)?)
             }
-            (Caller::Guest(_), question) if question.permission() == Permission::Question => self.ask(question).await,
-            (Caller::Guest(guest), command) => {
-                self.run_as(guest, &*self.local_guests.visit(guest.person, from)?, command).await
+            (Caller::Guest(_), command) if command.permission() == Permission::Question => self.ask(invocation).await,
+            (Caller::Guest(guest), _) => {
+                self.run_as(guest, &*self.local_guests.visit(guest.person, from)?, invocation).await
             }
             (_, Command::Leave) => {
                 let node = self.node.clone();
@@ -317,13 +321,13 @@ impl Commands {
                 let _ = self.spawner.spawn_local(async move { node.leave().await });
                 Ok(Reply::Leaving)
             }
-            (_, command) => command.run(&self.node).await,
+            _ => invocation.run(&self.node).await,
         }
     }
 
-    async fn run_as(&self, guest: &Guest, local_guest: &LocalGuest, command: Command) -> Outcome {
+    async fn run_as(&self, guest: &Guest, local_guest: &LocalGuest, invocation: Invocation) -> Outcome {
         let lobby = self.node.lobby();
-        if command == Command::Leave {
+        if invocation.command == Command::Leave {
             let leave = async {
                 let watch = LevelWatch::begin(&self.node).await?;
                 lobby.revoke(guest.person).await?;
@@ -332,14 +336,14 @@ impl Commands {
             };
             return Ok(self.node.durably::<_, CommandError>(leave).await?);
         }
-        if matches!(command, Command::Room(_)) {
+        if matches!(invocation.command, Command::Room(_)) {
             return Err(CommandError::Invalid("only members and moderators change rooms: ask one of them".into()));
         }
-        if command.permission() == Permission::MembersOnly {
+        if invocation.command.permission() == Permission::MembersOnly {
             return Err(command::members_only(&self.node).await);
         }
         let user = self.local_guests.ensure_user(local_guest, &guest.name).await?;
-        let reply = command.run_as(&user, &self.node).await?;
+        let reply = invocation.run_as(&user, &self.node).await?;
         if let Reply::Renamed { name } = &reply
             && let Ok(name) = name.parse()
         {
@@ -349,11 +353,11 @@ impl Commands {
     }
 
     /// Asks the member for a guest. However many guests ask, the member answers a bounded number at once.
-    async fn ask(&self, question: Command) -> Outcome {
+    async fn ask(&self, question: Invocation) -> Outcome {
         if self.open.sum() >= MAX_OPEN {
             return Err(CommandError::Busy(MAX_OPEN));
         }
-        if question.returns_page() && self.unread.sum() > MAX_BEFORE_PAGE_BYTES {
+        if question.command.returns_page() && self.unread.sum() > MAX_BEFORE_PAGE_BYTES {
             return Err(CommandError::Unread);
         }
         let _open = self.open.add(1);

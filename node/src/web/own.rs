@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::callers::{Caller, Pass};
 use crate::command::json::Request;
-use crate::command::{BadCommand, Command, CommandError};
+use crate::command::{BadCommand, Command, CommandError, Invocation};
 
 /// The refusal of a command about devices, for the owner or a newcomer.
 pub(super) const NO_DEVICES: &str = "only guests and accounts have devices: `person add NAME` creates an account";
@@ -64,12 +64,12 @@ pub(super) enum Personal {
 impl Draft {
     /// Completes the command that the line has turned out to be. Only now can it get a room: a label in front of `@msg`
     /// would make that public.
-    pub(super) fn complete(self, command: Command) -> Result<Command, BadCommand> {
+    pub(super) fn complete(self, command: Command) -> Result<Invocation, BadCommand> {
         let key = self.key.as_ref().and_then(|key| key.parse().ok());
         let command = match command {
             Command::Say { text, reply_to: None, .. } => {
                 let say = json!({ "do": "say", "text": text, "key": self.key, "reply_to": self.reply_to });
-                Request::parse(&say.to_string()).command?
+                Request::parse(&say.to_string()).command?.command
             }
             Command::Say { text, reply_to, .. } => Command::Say { text, reply_to, key },
             Command::Msg { to, text, may_wait, written_at, .. } => Command::Msg { to, text, may_wait, key, written_at },
@@ -81,7 +81,7 @@ impl Draft {
         let is_in_main = self.room.as_deref() == Some(RoomName::MAIN);
         let is_for_all_rooms = command == Command::Alerts || matches!(command, Command::Ack { .. }) && is_in_main;
         let room = if is_for_all_rooms { None } else { self.room };
-        Ok(command.in_room(room))
+        Ok(Invocation::typed_in(room, command))
     }
 }
 

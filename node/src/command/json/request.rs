@@ -10,14 +10,14 @@ use serde_json::value::RawValue;
 use super::event;
 use super::line::{self, Wishes};
 use super::mentions::outcome_with_own_mentions;
-use crate::command::{self, Arguments, BadCommand, Command, Motion, Outcome, Reply, Target};
+use crate::command::{self, Arguments, BadCommand, Invocation, Motion, Outcome, Reply, Target};
 use crate::stdio::stdin::{Input, MAX_LINE_BYTES};
 
 /// A command of a program.
 #[derive(Debug)]
 pub(crate) struct Request {
     pub(crate) wishes: Wishes,
-    pub(crate) command: Result<Command, BadCommand>,
+    pub(crate) command: Result<Invocation, BadCommand>,
 }
 
 impl Request {
@@ -62,13 +62,8 @@ impl Request {
                 return Err(BadCommand::Invalid(why.into()));
             }
             let command = command::read(&name, &mut fields)?;
-            if !command.takes_room() {
-                return Ok(command);
-            }
-            Ok(match fields.option("room").map_err(BadCommand::Invalid)? {
-                Some(room) => Command::InRoom(room, command.into()),
-                None => command,
-            })
+            let room = if command.takes_room() { fields.option("room").map_err(BadCommand::Invalid)? } else { None };
+            Ok(Invocation { command, room })
         });
         Self { wishes, command }
     }
@@ -81,8 +76,8 @@ impl Request {
     /// Carries out the command, and returns the line with its answer. A member that is asked to leave has left by then.
     pub(crate) async fn answer(self, node: &Node) -> String {
         let outcome = match self.command {
-            Ok(command) if self.wishes.stored => run_until_stored(command, node).await,
-            Ok(command) => command.run(node).await,
+            Ok(invocation) if self.wishes.stored => run_until_stored(invocation, node).await,
+            Ok(invocation) => invocation.run(node).await,
             Err(bad) => Err(bad.into()),
         };
         if let Ok(Reply::Leaving) = outcome {
@@ -97,8 +92,8 @@ impl Request {
 }
 
 /// Carries out a command, and waits until the message that it has sent would survive the death of this member.
-async fn run_until_stored(command: Command, node: &Node) -> Outcome {
-    let reply = command.run(node).await?;
+async fn run_until_stored(invocation: Invocation, node: &Node) -> Outcome {
+    let reply = invocation.run(node).await?;
     if let Reply::Said { message } = reply {
         node.settle_message(message).await??;
     }
@@ -202,7 +197,7 @@ mod tests {
     use folkmoot::Query;
 
     use super::*;
-    use crate::command::TakeoverRoute;
+    use crate::command::{Command, TakeoverRoute};
 
     fn reference(line: &str) -> Option<String> {
         Request::parse(line).wishes.reference.map(|reference| reference.get().to_owned())
@@ -260,7 +255,7 @@ mod tests {
                 Command::Allow { peer: "00000000-0000-0000-0000-0000000000ab".parse().unwrap() },
             ),
         ] {
-            assert_eq!(Request::parse(line).command, Ok(command), "{line}");
+            assert_eq!(Request::parse(line).command, Ok(command.into()), "{line}");
         }
     }
 
@@ -282,7 +277,7 @@ mod tests {
             (r#"{"do":"members","shown":true}"#, true),
         ] {
             let request = Request::parse(line);
-            assert_eq!((request.wishes.shown, request.command), (shown, Ok(Command::Members)));
+            assert_eq!((request.wishes.shown, request.command), (shown, Ok(Command::Members.into())));
         }
     }
 
