@@ -281,4 +281,6 @@ pub(crate) async fn members_only(node: &Node) -> CommandError {
 }
 
 #[cfg(test)]
+mod rules_tests;
+#[cfg(test)]
 mod tests;
