@@ -11,6 +11,7 @@ use history::MessageId;
 use overlay::{Incarnation, PeerId};
 
 use crate::authors::{self, AuthorSearch};
+use crate::barrier::Barrier;
 use crate::holdback::{self, Holdback, Released};
 use crate::output::{Outbox, Output};
 
@@ -247,7 +248,7 @@ impl ChatLayer {
         let id = private.id;
         self.chat.handle_private(&private, group.me().id);
         if self.chat.inbox().has_copy_of(&private) {
-            return outbox.push_back(Output::Acknowledge(sender, id));
+            return outbox.push_back(Output::Flush(Barrier::Receipt { sender, id }));
         }
         let is_kept = self.keep(private.clone(), sender, outbox, now);
         // A full inbox hides nothing from somebody who is watching the terminal.
@@ -255,7 +256,7 @@ impl ChatLayer {
             self.show_once(private, sender, outbox);
         }
         if is_kept {
-            outbox.push_back(Output::Acknowledge(sender, id));
+            outbox.push_back(Output::Flush(Barrier::Receipt { sender, id }));
         } else {
             group.handle_handed(sender, id, false);
         }

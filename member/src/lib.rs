@@ -24,7 +24,8 @@
 //!   content back until its receiver knows of every removal.
 //! - **The disk:** `files` keeps copies of each file, helped by `fixed_voters` and `file_description`. `retention`
 //!   compacts the log, `audits` paces the checks for rot, and `durability` tells whether a message, or a change
-//!   outside the log, is stored. `backfill` fetches the old messages that a snapshot has skipped.
+//!   outside the log, is stored, with the help of a `barrier`. `backfill` fetches the old messages that a snapshot has
+//!   skipped.
 //! - **An operator's commands:** `operations` has those of several steps, `takeovers` and `lost` give up lost voters,
 //!   and `inquiries` asks the other members for `reports`.
 //! - **Lost majorities:** `healing` takes over without a person, where `presence` files prove that voters have ended.
@@ -35,6 +36,7 @@ mod alerts;
 mod audits;
 mod authors;
 mod backfill;
+mod barrier;
 pub mod board;
 mod call;
 mod catch_up;
@@ -82,6 +84,7 @@ mod whereabouts;
 pub mod work;
 
 pub use crate::backfill::fuzz as fuzz_backfill;
+pub use crate::barrier::{Barrier, Flush};
 pub use crate::call::{Call, CallId};
 pub use crate::call::{OwnCall, OwnerRecord, PageDetails, PagingSetup};
 pub use crate::chat_layer::Reading;

@@ -15,6 +15,7 @@ use group::{Event, Leader, Lease, Message, Name};
 use history::{Ballot, DisplacedRead, MessageId};
 use overlay::PeerId;
 
+use crate::barrier::Barrier;
 use crate::call::{Call, OwnCall};
 use crate::check::CheckRun;
 use crate::file_description::FileDescription;
@@ -63,9 +64,8 @@ pub enum Output {
     /// So many older messages are left out, because the facts that may retract them have not arrived. Their
     /// [`Hidden`](Self::Hidden) events follow.
     Omitted(u64),
-    /// A private message from this member is kept. Once the records so far are on the disk, call
-    /// [`group::Group::handle_handed`].
-    Acknowledge(PeerId, MessageId),
+    /// Hand this to [`Member::handle_flushed`](crate::Member::handle_flushed) once the disk has passed it.
+    Flush(Barrier),
     /// The lease with this ballot has begun (true) or ended. Only a member with fixed voters reports it.
     Lease(Ballot<PeerId>, bool),
     /// One guard of the lease, for all who [asked](crate::Member::request_guard).
@@ -99,9 +99,6 @@ pub enum Output {
     AlertPosted(MessageId, Box<Alert>),
     /// The answer for the sender of an [alert](crate::Member::deliver_alert).
     AlertAnswered(u64, Result<(), AlertError>),
-    /// A request to make all unconfirmed messages so far survive a loss of power, and then to call
-    /// [`Member::handle_synced`](crate::Member::handle_synced) with this ticket.
-    SyncMessages(u64),
     /// The verdict on a [change of the voters](crate::Member::set_voters).
     VotersChanged(u64, Result<(), VotersError>),
     /// The verdict on an upgrade.
@@ -128,8 +125,6 @@ pub enum Output {
     AuditFile(FileId),
     /// The [list of runs](crate::Member::list_runs).
     Runs(u64, Result<RunList, ClaimError>),
-    /// Once the records so far are on the disk, call [`Member::handle_records_synced`](crate::Member::handle_records_synced).
-    SyncRecords,
     /// The record of a guest with a device here may have [changes](crate::Member::record_changes).
     RecordChanged(Person),
     /// A guest is [placed](crate::Member::place_guest): true if the driver must take them, and false if their home stays.
@@ -178,8 +173,6 @@ pub enum Output {
     FindMessage(MessageId),
     /// News of a call for the person who runs the member.
     OwnCall(OwnCall),
-    /// Once the records so far are written, call `Changes::handle_flushed` with this ticket.
-    FlushRecords(u64),
     /// The verdict on a change (`Changes::settle`).
     Settled(u64, Settlement),
     /// The verdict on a [message](crate::Member::settle_message).

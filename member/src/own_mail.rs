@@ -9,6 +9,7 @@
 
 use group::{Direct, Event, Group, Now, Private};
 
+use crate::barrier::Barrier;
 use crate::chat_layer::ChatLayer;
 use crate::holdback;
 use crate::output::{Outbox, Output};
@@ -38,7 +39,8 @@ impl OwnMail {
     pub(crate) fn handle_direct(direct: Direct, cx: &mut Context<'_>) {
         let me = cx.group.me().id;
         if cx.devices.has_had(me, &direct.private) {
-            cx.outbox.push_back(Output::Acknowledge(direct.sender, direct.private.id));
+            let receipt = Barrier::Receipt { sender: direct.sender, id: direct.private.id };
+            cx.outbox.push_back(Output::Flush(receipt));
             return;
         }
         let private = direct.private.clone();

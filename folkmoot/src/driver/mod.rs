@@ -413,10 +413,7 @@ impl Driver {
             Done::Deleted(is_deleted) => member.handle_deleted(is_deleted, now),
             Done::Erasing(erasure) => storage.push(Job::Erase { erasure, flushed: now.instant }),
             Done::Erased(is_done) => member.handle_erased(is_done, now),
-            Done::Kept(sender, id, is_stored) => member.handle_kept(sender, id, is_stored),
-            Done::RecordsSynced(is_on_disk) => member.handle_records_synced(is_on_disk, now),
-            Done::MessagesSynced(ticket) => member.handle_synced(ticket),
-            Done::Flushed(ticket, is_written) => member.changes().handle_flushed(ticket, is_written),
+            Done::Flushed { barrier, is_stored } => member.handle_flushed(barrier, is_stored, now),
             Done::Nothing => {}
         }
     }

@@ -8,7 +8,8 @@ use futures::FutureExt as _;
 use futures::channel::oneshot;
 use futures::future::{BoxFuture, ready};
 use group::service::{Charter, Origin, Progress};
-use history::{DisplacedRead, Entries, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MessageId, Read, Say};
+use history::{DisplacedRead, Entries, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, Read, Say};
+use member::Barrier;
 use member::board::StoredLog;
 use member::state::Outcome;
 use overlay::PeerId;
@@ -52,7 +53,7 @@ pub(crate) enum Job {
     Quarantine,
     /// Make the batches that were submitted until `flushed` survive a loss of power.
     SyncMessages {
-        ticket: u64,
+        barrier: Barrier,
         flushed: Instant,
     },
     /// Answer once those batches are written.
@@ -60,12 +61,8 @@ pub(crate) enum Job {
         caller: oneshot::Sender<()>,
         flushed: Instant,
     },
-    /// Return this ticket once the chat's records so far are written.
-    FlushRecords(u64),
-    /// The same for the receipt of a private message from a member.
-    Acknowledge(PeerId, MessageId),
-    /// The same for the records of guests.
-    SyncRecords,
+    /// Return this barrier once the chat's records so far are written.
+    WriteRecords(Barrier),
 }
 
 /// The result of a [`Job`].
@@ -86,13 +83,10 @@ pub(crate) enum Done {
     /// It has ended, with false if it has failed.
     Erased(bool),
     StanceSaved,
-    MessagesSynced(u64),
-    /// A private message from a member, with true if it is on the disk.
-    Kept(PeerId, MessageId, bool),
-    /// True if the records are on the disk.
-    RecordsSynced(bool),
-    /// The same, with the ticket of the request.
-    Flushed(u64, bool),
+    Flushed {
+        barrier: Barrier,
+        is_stored: bool,
+    },
     Nothing,
 }
 
@@ -120,9 +114,7 @@ impl Job {
                 | Self::Probe
                 | Self::SyncMessages { .. }
                 | Self::AwaitMessages { .. }
-                | Self::FlushRecords(_)
-                | Self::Acknowledge(..)
-                | Self::SyncRecords
+                | Self::WriteRecords(_)
         )
     }
 
@@ -190,15 +182,13 @@ impl Job {
             Self::Sync => then(upkeep.sync(), |confirmed| Done::State(Outcome::Synced(confirmed.unwrap_or(0)))),
             Self::Probe => then(upkeep.sync(), |_| Done::Nothing),
             Self::Quarantine => then(store.quarantine(), |()| Done::Nothing),
-            Self::SyncMessages { ticket, .. } => {
-                then(upkeep.sync(), move |synced| synced.map_or(Done::Nothing, |_| Done::MessagesSynced(ticket)))
-            }
-            Self::Acknowledge(sender, id) => {
-                then(store.save_records(Vec::new()), move |is_stored| Done::Kept(sender, id, is_stored))
-            }
-            Self::SyncRecords => then(store.save_records(Vec::new()), Done::RecordsSynced),
-            Self::FlushRecords(ticket) => {
-                then(store.save_records(Vec::new()), move |is_written| Done::Flushed(ticket, is_written))
+            Self::SyncMessages { barrier, .. } => then(upkeep.sync(), move |synced| match synced {
+                Some(_) => Done::Flushed { barrier, is_stored: true },
+                // The wait for a message has a deadline of its own, and also ends when the disk counts as failed.
+                None => Done::Nothing,
+            }),
+            Self::WriteRecords(barrier) => {
+                then(store.save_records(Vec::new()), move |is_stored| Done::Flushed { barrier, is_stored })
             }
             Self::AwaitMessages { caller, .. } => then(store.save_records(Vec::new()), |_| {
                 let _ = caller.send(());

@@ -20,8 +20,8 @@ use group::Group;
 use group::fitness::DiskSample;
 use group::service::{Duty, Level};
 use history::Op;
-use member::Output;
 use member::state::Task;
+use member::{Flush, Output};
 use overlay::{Incarnation, PeerId};
 use store::{AuditReport, Batch, Displaced, Erasure, Event, Keep, OpenError, Opened, Shortage, Store, Syncs, Unusable};
 use transport::runtime;
@@ -150,9 +150,13 @@ impl Storage {
                 }
             }
             Output::Duty(Duty::Quarantine) => self.push(Job::Quarantine),
-            Output::Acknowledge(sender, id) => self.push(Job::Acknowledge(sender, id)),
-            Output::SyncRecords => self.push(Job::SyncRecords),
-            Output::FlushRecords(ticket) => self.push(Job::FlushRecords(ticket)),
+            Output::Flush(barrier) => match barrier.flush() {
+                Flush::WriteRecords => self.push(Job::WriteRecords(barrier)),
+                Flush::SyncMessages => {
+                    let flushed = self.flush();
+                    self.push(Job::SyncMessages { barrier, flushed });
+                }
+            },
             Output::ProbeDisk => self.push(Job::Probe),
             Output::MeasureLog => self.push(Job::Measure(self.keep?)),
             Output::State(Task::Read(index)) => self.push(Job::ReadForState(index)),
@@ -160,10 +164,6 @@ impl Storage {
             Output::State(Task::Sync) => {
                 self.flush_at = Some(Instant::now());
                 self.push(Job::Sync);
-            }
-            Output::SyncMessages(ticket) => {
-                let flushed = self.flush();
-                self.push(Job::SyncMessages { ticket, flushed });
             }
             Output::Erase(eraser) => {
                 // A confirmed message may still be in the stored pool, until its removal there is flushed.

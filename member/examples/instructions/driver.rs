@@ -140,7 +140,7 @@ impl Driver {
                 Output::ProbeDisk | Output::Duty(Duty::StoreWitness { is_urgent: true, .. }) => {
                     inboxes.push(self.index, Input::Probed);
                 }
-                Output::SyncRecords => self.member.handle_records_synced(true, now),
+                Output::Flush(barrier) => self.member.handle_flushed(barrier, true, now),
                 Output::ListFiles => self.member.handle_files(Vec::new()),
                 Output::Answered(_, answer) => {
                     assert!(matches!(answer, Ok(Response::Written(true))), "a write has failed: {answer:?}");

@@ -9,7 +9,7 @@ use std::time::Duration;
 use chat::Receipt;
 
 use super::wait::{Context, Progress, Witnesses, Write};
-use crate::output::Output;
+use crate::barrier::Barrier;
 use crate::reports::{Settlement, Storage};
 
 /// The longest wait until the reachable members have a change.
@@ -34,7 +34,7 @@ impl Change {
         unstored: &mut Vec<Receipt>,
         cx: &mut Context<'_>,
     ) -> Option<Settlement> {
-        progress.write(Output::FlushRecords, cx);
+        progress.write(Barrier::Change { ticket: cx.ticket }, cx);
         progress.handle_timeout(cx.now.instant);
         let has_spread = self.receipts().iter().all(|receipt| cx.chat.has_spread(*receipt));
         if has_spread && progress.own != Write::Pending {

@@ -11,7 +11,7 @@ use group::Group;
 use history::MessageId;
 
 use super::wait::{Context, Progress, Witnesses, Write};
-use crate::output::Output;
+use crate::barrier::Barrier;
 use crate::reports::NotStored;
 
 /// The longest wait of `folkmoot say`. It is long, because a busy disk may take seconds for each sync.
@@ -73,7 +73,7 @@ impl Message {
     pub(super) fn vouch(&self, progress: &mut Progress, cx: &mut Context<'_>) -> Option<bool> {
         // The question may have overtaken the message, and a sync before its arrival would prove nothing.
         if cx.group.holds(self.id) {
-            progress.write(Output::SyncMessages, cx);
+            progress.write(Barrier::Message { ticket: cx.ticket }, cx);
         }
         match progress.own {
             Write::Done => Some(true),
@@ -94,7 +94,7 @@ impl Message {
     fn seek_copy(&self, progress: &mut Progress, cx: &mut Context<'_>) {
         let now = cx.now.instant;
         let was_unsent = progress.own == Write::Unsent;
-        progress.write(Output::SyncMessages, cx);
+        progress.write(Barrier::Message { ticket: cx.ticket }, cx);
         if was_unsent && progress.own == Write::Pending {
             progress.pause = Some(now + DISK_PATIENCE);
         }

@@ -123,7 +123,7 @@ impl Durability {
         true
     }
 
-    /// Takes the outcome of an [`Output::FlushRecords`] or an [`Output::SyncMessages`].
+    /// Takes the outcome of the [barrier](crate::Barrier) with this ticket.
     pub(crate) fn handle_written(&mut self, ticket: Ticket, is_written: bool) {
         if let Some(wait) = self.waits.get_mut(&ticket) {
             wait.progress.handle_written(is_written);

@@ -8,6 +8,7 @@ use overlay::PeerId;
 use serde::Serialize;
 
 use super::Ticket;
+use crate::barrier::Barrier;
 use crate::output::{Outbox, Output};
 use crate::rpc::Rpc;
 
@@ -83,11 +84,11 @@ impl Progress {
     }
 
     /// Asks this member's disk for a write, once, and gives up on a disk that does not work.
-    pub(super) fn write(&mut self, request: fn(Ticket) -> Output, cx: &mut Context<'_>) {
+    pub(super) fn write(&mut self, barrier: Barrier, cx: &mut Context<'_>) {
         if self.own != Write::Done && !cx.has_working_disk() {
             self.own = Write::Impossible;
         } else if self.own == Write::Unsent {
-            cx.outbox.push_back(request(cx.ticket));
+            cx.outbox.push_back(Output::Flush(barrier));
             self.own = Write::Pending;
         }
     }

@@ -130,11 +130,6 @@ impl Member {
         self.with_people(now, |people, cx| people.handle_report(person, report, cx));
     }
 
-    /// Takes the outcome of [`Output::SyncRecords`](crate::Output::SyncRecords).
-    pub fn handle_records_synced(&mut self, is_on_disk: bool, now: Now) {
-        self.with_people(now, |people, cx| people.handle_synced(is_on_disk, cx));
-    }
-
     /// Takes the outcome of an [`Output::Page`](crate::Output::Page).
     pub fn handle_paged(&mut self, call: CallId, has_succeeded: bool, now: Now) {
         self.with_people(now, |people, cx| people.handle_paged(call, has_succeeded, cx));

@@ -108,11 +108,6 @@ impl Member {
         Ok(kept)
     }
 
-    /// Takes the outcome of an [`Output::Acknowledge`](crate::Output::Acknowledge).
-    pub fn handle_kept(&mut self, sender: PeerId, id: MessageId, is_stored: bool) {
-        self.chat.handle_kept(sender, id, is_stored, &mut self.group);
-    }
-
     /// Notes that this member's owner has read a private message.
     pub fn handle_read(&mut self, id: MessageId) {
         self.chat.handle_read(id, &mut self.group);

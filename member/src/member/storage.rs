@@ -8,6 +8,7 @@ use history::{MessageId, Read};
 use overlay::PeerId;
 
 use super::Member;
+use crate::barrier::Barrier;
 use crate::durability::{Change, Durability};
 use crate::output::Outbox;
 #[cfg(doc)]
@@ -111,9 +112,15 @@ impl Member {
         self.durability.watch_said(request, message, now.instant);
     }
 
-    /// Notes that the [`Output::SyncMessages`] with this ticket is done.
-    pub fn handle_synced(&mut self, ticket: u64) {
-        self.durability.handle_written(ticket, true);
+    /// Takes the barrier of an [`Output::Flush`] back. `is_stored` is false if the disk has failed to get that far.
+    pub fn handle_flushed(&mut self, barrier: Barrier, is_stored: bool, now: Now) {
+        match barrier {
+            Barrier::Message { ticket } | Barrier::Change { ticket } => {
+                self.durability.handle_written(ticket, is_stored)
+            }
+            Barrier::Receipt { sender, id } => self.chat.handle_kept(sender, id, is_stored, &mut self.group),
+            Barrier::Devices => self.with_people(now, |people, cx| people.handle_synced(is_stored, cx)),
+        }
     }
 }
 
@@ -140,10 +147,5 @@ impl Changes<'_> {
     /// Does the same for the records that no other member gets.
     pub fn settle_locally(&mut self, request: u64, now: Now) {
         self.durability.watch_change(request, Change::Local, now.instant);
-    }
-
-    /// Takes the outcome of an [`Output::FlushRecords`].
-    pub fn handle_flushed(&mut self, ticket: u64, is_written: bool) {
-        self.durability.handle_written(ticket, is_written);
     }
 }

@@ -192,7 +192,7 @@ impl People {
         self.devices.report(person, report, cx.now.wall);
     }
 
-    /// Takes the outcome of [`Output::SyncRecords`].
+    /// Takes the outcome of a [`Barrier::Devices`](crate::Barrier::Devices).
     pub(crate) fn handle_synced(&mut self, is_on_disk: bool, cx: &mut Context<'_>) {
         self.devices.handle_synced(is_on_disk, cx);
     }

@@ -106,10 +106,8 @@ pub(crate) enum Input {
     Deleted,
     /// The disk has erased what it was asked to.
     Erased,
-    /// The unconfirmed messages are durable, as was asked with this ticket.
-    MessagesSynced(u64),
-    RecordsSynced,
-    Flushed(u64),
+    /// The disk has passed this barrier.
+    Flushed(member::Barrier),
     /// The page for a call has succeeded (true) or failed.
     Paged(member::CallId, bool),
     /// The time for copying a file of this size is over.

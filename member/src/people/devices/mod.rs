@@ -42,6 +42,7 @@ pub(crate) use self::standby::keepers;
 use self::table::ReplicaTable;
 use super::context::Context;
 use super::outgoing::Outgoing;
+use crate::barrier::Barrier;
 use crate::envelope::{self, TAG_DEVICES};
 use crate::fixed_voters::FixedVoters;
 use crate::holdback;
@@ -277,7 +278,7 @@ impl Devices {
         if needs_sync {
             self.syncing = std::mem::take(&mut self.unsynced);
             if self.has_disk {
-                cx.outbox.push_back(Output::SyncRecords);
+                cx.outbox.push_back(Output::Flush(Barrier::Devices));
             } else {
                 self.handle_synced(false, cx);
             }

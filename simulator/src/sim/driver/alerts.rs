@@ -8,18 +8,9 @@ use member::Call;
 use super::Driver;
 use crate::invariants::alerts::Post;
 use crate::invariants::authors::Said;
-use crate::sim::disks::Job;
 use crate::sim::mutations::Mutation;
 
 impl Driver<'_> {
-    pub(super) fn sync_messages(&mut self, ticket: u64) {
-        if self.mutations.has(&Mutation::UnsyncedAlerts) {
-            self.call_member(|member, _| member.handle_synced(ticket));
-        } else {
-            self.submit(Job::SyncMessages(ticket));
-        }
-    }
-
     /// Notes that this process has posted an alert, or has found the message that it repeats.
     pub(super) fn note_alert(&mut self, message: MessageId, alert: &Alert) {
         let poster = self.process.pid.run;

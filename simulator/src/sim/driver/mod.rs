@@ -105,10 +105,8 @@ impl Driver<'_> {
                 self.flush();
             }
             Input::Deleted => self.step_member(|member, now| member.handle_deleted(true, now)),
-            Input::MessagesSynced(ticket) => self.step_member(|member, _| member.handle_synced(ticket)),
-            Input::RecordsSynced => self.step_member(|member, now| member.handle_records_synced(true, now)),
             Input::Erased => self.step_member(|member, now| member.handle_erased(true, now)),
-            Input::Flushed(ticket) => self.step_member(|member, _| member.changes().handle_flushed(ticket, true)),
+            Input::Flushed(barrier) => self.step_member(|member, now| member.handle_flushed(barrier, true, now)),
             Input::Log(stored) => self.step_member(|member, now| member.handle_stored_log(stored, now)),
             Input::Archive(peer, page) => {
                 self.step_member(|member, _| member.handle_archive_read(peer, page.map(|page| *page)))

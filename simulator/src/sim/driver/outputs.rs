@@ -6,7 +6,7 @@ use std::time::Duration;
 use group::extension::Extension;
 use group::service::Duty;
 use group::{Direct, Done};
-use member::Output;
+use member::{Barrier, Output};
 
 use super::Driver;
 use crate::sim::disks::Job;
@@ -53,7 +53,7 @@ impl Driver<'_> {
             Output::CopyFile(file, description) => return self.begin_extra_copy(file, description.size),
             Output::DeleteFile(file) => self.delete_file(file),
             Output::FindAuthor(request, message) => return self.find_author(request, message),
-            Output::SyncMessages(ticket) => return self.sync_messages(ticket),
+            Output::Flush(barrier) => self.pass_barrier(barrier),
             Output::AlertPosted(message, ref alert) => self.note_alert(message, alert),
             Output::AlertAnswered(request, answer) => self.check_alert_answer(request, answer),
             Output::Edited(_, Ok((correction, _))) => self.check_edit(correction),
@@ -63,7 +63,6 @@ impl Driver<'_> {
                 self.check(verdict);
             }
             Output::Guests(guests) => return self.follow_guests(guests),
-            Output::SyncRecords => return self.sync_records(),
             Output::RecordChanged(person) => return self.refresh_tab(person),
             Output::Page(ref call) => self.page(call),
             // Other plans never ask for the open alerts, so these reads would only slow them down.
@@ -88,6 +87,19 @@ impl Driver<'_> {
             _ => self.serve_reports(&output),
         }
         self.report_output(output);
+    }
+
+    /// Has the disk pass a barrier, unless a mutation reports that before it is true.
+    fn pass_barrier(&mut self, barrier: Barrier) {
+        let mutation = match barrier {
+            Barrier::Message { .. } => Mutation::UnsyncedAlerts,
+            Barrier::Change { .. } | Barrier::Receipt { .. } | Barrier::Devices => Mutation::UnsyncedRecords,
+        };
+        if self.mutations.has(&mutation) {
+            self.call_member(|member, now| member.handle_flushed(barrier, true, now));
+        } else {
+            self.submit(Job::Flush(barrier));
+        }
     }
 
     fn carry_out_duty(&mut self, duty: Duty) {

@@ -9,7 +9,6 @@ use member::personal::Report;
 use overlay::PeerId;
 
 use super::Driver;
-use crate::sim::disks::Job;
 use crate::sim::event::Input;
 use crate::sim::mutations::Mutation;
 use crate::workload::Probe;
@@ -39,14 +38,6 @@ impl Driver<'_> {
         let verdict = self.invariants().accounts.check_copy(&to, content);
         self.check(verdict);
         self.send_envelope(&to, tag, content);
-    }
-
-    pub(super) fn sync_records(&mut self) {
-        if self.mutations.has(&Mutation::UnsyncedRecords) {
-            self.call_member(|member, now| member.handle_records_synced(true, now));
-        } else {
-            self.submit(Job::SyncRecords);
-        }
     }
 
     /// Gives a device what the member says is new for it, and sends its receipts.

@@ -5,16 +5,10 @@ use member::Output;
 use member::reports::{HostReport, Lack};
 
 use super::Driver;
-use crate::sim::disks::Job;
-use crate::sim::mutations::Mutation;
 
 impl Driver<'_> {
     pub(super) fn serve_reports(&mut self, output: &Output) {
         match *output {
-            Output::FlushRecords(ticket) if self.mutations.has(&Mutation::UnsyncedRecords) => {
-                self.call_member(|member, _| member.changes().handle_flushed(ticket, true));
-            }
-            Output::FlushRecords(ticket) => self.submit(Job::FlushRecords(ticket)),
             Output::FindLacking(request, ref shared) => {
                 let lacking = shared.iter().filter(|file| !self.process.application.files.contains_key(file));
                 let lacking: Vec<_> = lacking.map(|&file| Lack { file, was_refused: false }).collect();

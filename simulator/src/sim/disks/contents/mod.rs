@@ -55,10 +55,8 @@ pub(crate) enum Job {
     Sync(u64),
     Delete(Part),
     Erase(Eraser),
-    /// Returns this ticket. Jobs run in order, so all messages before it are durable by then.
-    SyncMessages(u64),
-    SyncRecords,
-    FlushRecords(u64),
+    /// Returns this barrier. Jobs run in order, so all before it is durable by then.
+    Flush(member::Barrier),
     /// Only syncs.
     Probe,
 }
@@ -231,9 +229,7 @@ impl Contents {
                 self.erase(eraser);
                 return Some(Input::Erased);
             }
-            Job::FlushRecords(ticket) => return Some(Input::Flushed(ticket)),
-            Job::SyncRecords => return Some(Input::RecordsSynced),
-            Job::SyncMessages(ticket) => return Some(Input::MessagesSynced(ticket)),
+            Job::Flush(barrier) => return Some(Input::Flushed(barrier)),
             Job::Probe => {}
             Job::Records(records) => records.into_iter().for_each(|record| {
                 self.record_writes += 1;
