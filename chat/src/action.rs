@@ -2,17 +2,13 @@
 
 use std::collections::VecDeque;
 
-use group::Name;
-use history::MessageId;
 use overlay::PeerId;
 use serde::Serialize;
 
 use crate::id::FileId;
-use crate::mailbox::Kept;
 use crate::message::TAG_CHAT;
 use crate::record::{Record, encode};
-use crate::rooms::Room;
-use crate::topic::Topic;
+use crate::update::Update;
 
 /// Something for the driver to do.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -22,34 +18,11 @@ pub enum Action {
     /// Put this on the disk, if there is one.
     Store(Record),
     /// Tell the application.
-    Notify(Notice),
+    Notify(Update),
+    /// Delete a file that no message brings: all that did are retracted, or its upload has failed.
+    DeleteFile(FileId),
     /// Send these bytes to peers, in an envelope with [`TAG_LATER_FACTS`](crate::TAG_LATER_FACTS).
     SendLater(Vec<PeerId>, Vec<u8>),
-}
-
-/// News for the application.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Notice {
-    /// A message is retracted.
-    Retracted(MessageId),
-    /// No message brings a file: all that did are retracted, or its upload has failed.
-    Withdrawn(FileId),
-    /// A private message no longer waits, or an attempt to deliver it has failed.
-    Kept(Kept),
-    /// The guests or their tokens have changed.
-    Guests,
-    /// The members that serve a page have changed.
-    Pages,
-    /// The member of this name has taken down somebody else's message. [`Retracted`](Self::Retracted) follows.
-    TakenDown(MessageId, Name),
-    /// The chat has another topic.
-    Topic(Topic),
-    /// A room is new or has changed.
-    Room(Room),
-    /// A message, which may not have arrived yet, replaces these earlier versions.
-    Edited(MessageId, Vec<MessageId>),
-    /// The history has brought the names of people who are away.
-    Authors,
 }
 
 /// The actions that the driver has not taken yet.
@@ -68,14 +41,21 @@ impl Actions {
         self.0.extend(records.into_iter().map(Action::Store));
     }
 
-    pub(crate) fn notify(&mut self, notice: Notice) {
-        let action = Action::Notify(notice);
-        if self.0.back() != Some(&action) {
-            self.0.push_back(action);
-        }
+    pub(crate) fn notify(&mut self, update: Update) {
+        self.push_unless_repeated(Action::Notify(update));
+    }
+
+    pub(crate) fn delete_file(&mut self, file: FileId) {
+        self.push_unless_repeated(Action::DeleteFile(file));
     }
 
     pub(crate) fn pop(&mut self) -> Option<Action> {
         self.0.pop_front()
+    }
+
+    fn push_unless_repeated(&mut self, action: Action) {
+        if self.0.back() != Some(&action) {
+            self.0.push_back(action);
+        }
     }
 }

@@ -22,7 +22,7 @@ use overlay::{PeerId, decode};
 use tracing::{debug, warn};
 
 use self::erasure::Erasing;
-use crate::action::{Action, Actions, Notice};
+use crate::action::{Action, Actions};
 use crate::alerts::Alerts;
 use crate::annotation::Annotation;
 use crate::authors::Authors;
@@ -36,6 +36,7 @@ use crate::message::{Message, TAG_CHAT};
 use crate::people::{Known, People, Role};
 use crate::record::Record;
 use crate::repeats::Repeats;
+use crate::update::Update;
 use crate::uploads::Uploads;
 
 /// The longest URL of a page, in bytes.
@@ -135,7 +136,7 @@ impl Chat {
     pub fn handle_lost(&mut self, peer: PeerId) {
         self.facts.handle_lost(peer);
         if self.pages.remove(&peer).is_some() {
-            self.actions.notify(Notice::Pages);
+            self.actions.notify(Update::Pages);
         }
     }
 
@@ -266,7 +267,7 @@ impl Chat {
             let is_guest = |id| guests.registration(Person::of(id)).is_some();
             self.actions.store([self.people.review_roles(is_guest), self.mailbox.review_roles(is_guest)].concat());
             self.actions.store(self.mailbox.readdress(|id| guests.current_id(id, self.me)));
-            self.actions.notify(Notice::Guests);
+            self.actions.notify(Update::Guests);
         }
         for change in changes {
             match change {
@@ -277,8 +278,8 @@ impl Chat {
                     let ids: BTreeSet<_> = key.into_iter().flat_map(|key| self.feed.aliases(key)).chain([id]).collect();
                     for id in ids {
                         self.note_repeat((id, key));
-                        by.iter().for_each(|by| self.actions.notify(Notice::TakenDown(id, by.clone())));
-                        self.actions.notify(Notice::Retracted(id));
+                        by.iter().for_each(|by| self.actions.notify(Update::TakenDown(id, by.clone())));
+                        self.actions.notify(Update::Retracted(id));
                     }
                 }
                 Change::File(file) => self.review_file(file),
@@ -287,10 +288,10 @@ impl Chat {
                     self.report(retracted);
                 }
                 Change::Topic => {
-                    self.facts.topic().into_iter().for_each(|topic| self.actions.notify(Notice::Topic(topic.clone())));
+                    self.facts.topic().into_iter().for_each(|topic| self.actions.notify(Update::Topic(topic.clone())));
                 }
-                Change::Room(room) => self.actions.notify(Notice::Room(room)),
-                Change::Edited(id) => self.actions.notify(Notice::Edited(id, self.replaced_by(id))),
+                Change::Room(room) => self.actions.notify(Update::Room(room)),
+                Change::Edited(id) => self.actions.notify(Update::Edited(id, self.replaced_by(id))),
                 Change::Guests => {}
             }
         }
@@ -298,7 +299,7 @@ impl Chat {
 
     fn review_file(&mut self, file: FileId) {
         if self.is_unneeded(file) {
-            self.actions.notify(Notice::Withdrawn(file));
+            self.actions.delete_file(file);
         }
     }
 
@@ -320,7 +321,7 @@ impl Chat {
 
     fn note_page(&mut self, peer: PeerId, url: String) {
         if self.pages.insert(peer, url.clone()) != Some(url) {
-            self.actions.notify(Notice::Pages);
+            self.actions.notify(Update::Pages);
         }
     }
 }

@@ -19,7 +19,8 @@
 //! # Where to read
 //!
 //! - **One member's chat:** `chat` has [`Chat`], and its folder the commands. `action` is what it asks of its driver,
-//!   `message` what it sends to other members, and `record` what it keeps on disk.
+//!   `message` what it sends to other members, `record` what it keeps on disk, and `update` what the application is
+//!   told.
 //! - **Facts:** `fact` has their kinds, `facts` the two sets and what follows from them, and `gossip` the comparison by
 //!   which they spread.
 //! - **Public messages:** `feed` gives each its `annotation` and drops repeats. `hidden` knows what is retracted, and
@@ -80,10 +81,11 @@ mod secret_order;
 mod sign_ins;
 mod syntax;
 mod topic;
+mod update;
 mod uploads;
 
 pub use crate::accounts::{Account, AccountError};
-pub use crate::action::{Action, Notice};
+pub use crate::action::Action;
 pub use crate::alerts::{Alert, AlertError};
 pub use crate::ambiguity::AmbiguousName;
 pub use crate::annotation::Annotation;
@@ -117,6 +119,7 @@ pub use crate::sign_ins::BrowserKind;
 pub use crate::syntax::Callees;
 pub use crate::syntax::{AlertState, Headline, Parts, Reaction, ReactionError, RoomName, RoomNameError};
 pub use crate::topic::{Topic, TopicError};
+pub use crate::update::{Stage, Transfer, Update};
 pub use crate::uploads::FileLimits;
 
 /// The alerts in hooks' messages, for the other crates of this workspace.

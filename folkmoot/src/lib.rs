@@ -150,7 +150,6 @@ pub use crate::admission::private_file::{PrivateFile, PrivateFileError};
 pub use crate::admission::roll_file::RollFileError;
 pub use crate::admission::secret_file::{SecretFile, SecretFileError};
 pub use crate::admission::tickets::InviteOnceError;
-pub use crate::events::update::{Stage, Transfer, Update};
 pub use crate::events::{Events, Updates};
 pub use crate::messaging::inbox::{PrivateLine, PrivateLines};
 pub use crate::messaging::query::{Original, Post, Posts, Query};
@@ -160,14 +159,14 @@ pub use crate::node::{
     Archive, Builder, ChangeError, Claim, FileSpace, HeldFile, Hooks, Lobby, Node, PostError, Rooms, SentFile, Speaker,
     Turn,
 };
-pub use crate::services::handlers::{Fence, Job, Request, RequestId, Requests};
+pub use crate::services::handlers::{Job, Request, RequestId, Requests};
 pub use crate::services::leading::Leading;
 pub use crate::services::lock::{HeldLock, Lock, RevokedLock};
 pub use crate::services::machine::{Replicated, StateMachine, SubmitError, Unavailable};
 pub use crate::settings::config::{Config, ConfigError};
 pub use crate::settings::error::StartError;
 pub use crate::status::finding::{Finding, FindingKind};
-pub use crate::status::reports::{Details, Disk, Report};
+pub use crate::status::reports::{Details, Disk};
 pub use crate::status::{AcceptedSecret, BarredPeer, Link, Row, Status};
 pub use crate::transfer::files::{Download, FileError};
 pub use ::group::Defects;
@@ -177,18 +176,18 @@ pub use ::group::service::{
     Tag, TagError, Tags, Unready, UpgradeError, VoterCountError, VotersError,
 };
 pub use ::group::{
-    AllowError, AppendError, BacklogFull, ByeReason, CalcError, CastError, Delivery, Ended, Entry, Event,
-    ExpressionError, HistoryError, Leader, LeaderError, LeftReason, Line, Member, Members, Message, MsgError, Name,
-    NameError, NameRefusal, Page, Private, Proposal, ProposalState, ProposeError, RemoveError, RemoveRefusal,
-    RequestError, SayError, ServeError, TakeoverError, Timestamp, UserRefusal, Via, VoteError, text,
+    AllowError, AppendError, BacklogFull, ByeReason, CalcError, CastError, Delivery, Displaced, Ended, Entry, Event,
+    ExpressionError, Fence, HistoryError, Leader, LeaderError, LeftReason, Line, Member, Members, Message, MsgError,
+    Name, NameError, NameRefusal, Page, Private, Proposal, ProposalState, ProposeError, RemoveError, RemoveRefusal,
+    Report, RequestError, SayError, ServeError, TakeoverError, Timestamp, UserRefusal, Via, VoteError, text,
 };
 pub use bytes::Bytes;
 pub use chat::file::Attachment;
 pub use chat::{
     Account, AccountError, Alert, AlertError, AlertState, Annotation, Bearer, Capacity, DiskError, EditError, FileId,
     Full, Guest, Guests, Headline, Hook, HookError, HookId, KeepError, Kept, KeptState, MessageKey, Parts, Person,
-    Reaction, ReactionError, Room, RoomChange, RoomError, RoomList, RoomName, RoomNameError, Token, Topic, TopicError,
-    mention,
+    Reaction, ReactionError, Room, RoomChange, RoomError, RoomList, RoomName, RoomNameError, Stage, Token, Topic,
+    TopicError, Transfer, Update, mention,
 };
 pub use history::{Index, MessageId, TakeoverRefusal};
 pub use keyspace::{Refusal as LockRefusal, Usage as LockUsage};
@@ -197,7 +196,7 @@ pub use member::work::{MemberWork, WorkState, WorkStatus};
 pub use member::{ClaimError, MissedRun, RunCounts, RunList};
 pub use overlay::{Address, PeerId};
 pub use secure::{Secret, SecretId, Secrets};
-pub use store::{Aside, AuditReport, Displaced, Keep, OpenError, Shortage, Syncs, Unusable, backup, file_id, lock};
+pub use store::{Aside, AuditReport, Keep, OpenError, Shortage, Syncs, Unusable, backup, file_id, lock};
 pub use transport::{Traffic, runtime};
 
 /// The targets of a fuzzer.

@@ -17,8 +17,9 @@
 //!   replicated state, and `awaited` names the voters for whom a group waits.
 //! - **Who can lead:** `fitness` judges a member, `condition` is what it tells the others about itself, and `delay`
 //!   says why it does not take the lead yet.
-//! - **For the application:** `event`, `news`, `reply` and `error` are what it gets, and `limits` and `text` bound what
-//!   it gives. `pattern`, `words` and `filter` serve searches, and `calc` does the arithmetic of a request.
+//! - **For the application:** `event`, `news`, `report`, `reply`, `fence` and `error` are what it gets, and `limits` and
+//!   `text` bound what it gives. `pattern`, `words` and `filter` serve searches, and `calc` does the arithmetic of a
+//!   request.
 //! - **Layers above:** they plug in at `extension`, and `tags` lists the tags of their envelopes.
 //!
 //! # Driving it
@@ -123,6 +124,7 @@ mod envelope;
 mod error;
 mod event;
 pub mod extension;
+mod fence;
 mod filter;
 pub mod fitness;
 mod fold;
@@ -143,6 +145,7 @@ mod private_line;
 mod proposals;
 mod register;
 mod reply;
+mod report;
 mod roster;
 pub mod service;
 pub mod tags;
@@ -160,6 +163,7 @@ pub use crate::error::{
     UserRefusal, VoteError,
 };
 pub use crate::event::{ByeReason, Entry, Event, Leader, LeftReason, Member, Message, Private, Via};
+pub use crate::fence::Fence;
 pub use crate::filter::TextFilter;
 pub use crate::group::{
     Defects, Direct, Done, Group, HistoryQuery, Listed, Memory, Now, Outgoing, Output, Recovered, Restored, Searchable,
@@ -177,5 +181,6 @@ pub use crate::pattern::Pattern;
 pub use crate::proposals::{Proposal, ProposalState};
 pub use crate::register::{Barred, FormerRegister, Register};
 pub use crate::reply::{Delivery, Line, Members, Page};
+pub use crate::report::{Displaced, Report};
 pub use crate::timestamp::Timestamp;
 pub use crate::words::Words;

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Instant;
 
-use chat::{Action, Annotation, Chat, Notice, Person, Role, RoomList, SecretTag, TAG_CHAT, TAG_LATER_FACTS, Verdict};
+use chat::{Action, Annotation, Chat, Person, Role, RoomList, SecretTag, TAG_CHAT, TAG_LATER_FACTS, Update, Verdict};
 use group::extension::Extension;
 use group::{Direct, Event, Group, LeftReason, Name, News, Now, Private, Via};
 use history::MessageId;
@@ -15,8 +15,8 @@ use crate::barrier::Barrier;
 use crate::holdback::{self, Holdback, Released};
 use crate::output::{Outbox, Output};
 
-/// The most notices that wait for this member's admission. A newcomer learns of every retraction there ever was.
-const MAX_EARLY_NOTICES: usize = 512;
+/// The most updates that wait for this member's admission. A newcomer learns of every retraction there ever was.
+const MAX_EARLY_UPDATES: usize = 512;
 
 /// The most private messages whose senders get a receipt once the owner has read them. The oldest is forgotten first.
 const MAX_UNACKNOWLEDGED: usize = 4096;
@@ -48,8 +48,8 @@ pub(crate) struct ChatLayer {
     secrets: Vec<SecretTag>,
     /// The rooms as the driver knows them.
     rooms: Arc<RoomList>,
-    /// The notices that wait for the first events, which are this member's own arrival and its leader.
-    early: Option<VecDeque<Notice>>,
+    /// The updates that wait for the first events, which are this member's own arrival and its leader.
+    early: Option<VecDeque<Update>>,
 }
 
 impl ChatLayer {
@@ -195,15 +195,15 @@ impl ChatLayer {
                 Action::Send(to, content) => sends.push(Output::Send(to, TAG_CHAT, content)),
                 Action::SendLater(to, content) => sends.push(Output::Send(to, TAG_LATER_FACTS, content)),
                 Action::Store(record) => records.push(record),
-                Action::Notify(Notice::Guests) => has_new_guests = true,
-                Action::Notify(Notice::Withdrawn(file)) => outbox.push_back(Output::DeleteFile(file)),
-                Action::Notify(notice) => self.notify(notice, outbox),
+                Action::Notify(Update::Guests) => has_new_guests = true,
+                Action::DeleteFile(file) => outbox.push_back(Output::DeleteFile(file)),
+                Action::Notify(update) => self.notify(update, outbox),
             }
         }
         // The guests come first: a peer that hears that this member knows a token may send its bearer here at once.
         if has_new_guests {
             outbox.push_back(Output::Guests(self.chat.guests().clone()));
-            self.notify(Notice::Guests, outbox);
+            self.notify(Update::Guests, outbox);
         }
         outbox.extend(sends);
         if !records.is_empty() {
@@ -211,7 +211,7 @@ impl ChatLayer {
         }
     }
 
-    /// Passes on the older messages that no longer wait. Once this member is admitted, also releases the early notices and
+    /// Passes on the older messages that no longer wait. Once this member is admitted, also releases the early updates and
     /// sends the waiting messages that are due. Returns true if there was work.
     pub(crate) fn poll(&mut self, group: &mut Group, outbox: &mut Outbox, now: Now) -> bool {
         let released = self.holdback.poll(&self.chat, now.instant);
@@ -220,9 +220,9 @@ impl ChatLayer {
         } else if !group.is_member() {
             return false;
         } else if let Some(early) = self.early.take() {
-            let topic = self.chat.topic().filter(|topic| !topic.text.is_empty()).cloned().map(Notice::Topic);
-            let others = early.into_iter().filter(|notice| !matches!(notice, Notice::Topic(_)));
-            outbox.extend(others.chain(topic).map(Output::Notice));
+            let topic = self.chat.topic().filter(|topic| !topic.text.is_empty()).cloned().map(Update::Topic);
+            let others = early.into_iter().filter(|update| !matches!(update, Update::Topic(_)));
+            outbox.extend(others.chain(topic).map(Output::Update));
             if self.reading == Reading::AtOnce {
                 self.replay_unseen(outbox);
             }
@@ -301,7 +301,9 @@ impl ChatLayer {
 
     fn pass_on(&mut self, events: Released, group: &Group, outbox: &mut Outbox, now: Now) {
         let omitted = events.iter().filter(|(_, is_omitted)| *is_omitted).count() as u64;
-        outbox.extend((omitted > 0).then_some(Output::Omitted(omitted)));
+        if omitted > 0 {
+            outbox.push_back(Output::Update(Update::Omitted(omitted)));
+        }
         for (event, is_omitted) in events {
             outbox.push_back(if is_omitted { Output::Hidden(event) } else { self.filter(event, group, now) });
         }
@@ -318,8 +320,10 @@ impl ChatLayer {
         let is_moving = matches!(&event, Event::Left { id, reason, .. } if self.is_moving(*id, *reason));
         match (self.chat.handle_event(&event, now), event) {
             (Verdict::Drop, event) => Output::Hidden(event),
-            (Verdict::Annotate(annotation), Event::Message(message)) => Output::Annotated(message, annotation.into()),
-            (_, event) if is_moving => Output::Moving(event),
+            (Verdict::Annotate(annotation), Event::Message(message)) => {
+                Output::Update(Update::Annotated(message, annotation.into()))
+            }
+            (_, event) if is_moving => Output::Update(Update::Moving(event)),
             (_, event) => Output::Group(group::Output::News(event.into())),
         }
     }
@@ -358,18 +362,18 @@ impl ChatLayer {
     /// Readers ask for the names when they begin, so they need no news from before the admission.
     fn announce_authors(&self, outbox: &mut Outbox) {
         if self.early.is_none() {
-            outbox.push_back(Output::Notice(Notice::Authors));
+            outbox.push_back(Output::Update(Update::Authors));
         }
     }
 
-    fn notify(&mut self, notice: Notice, outbox: &mut Outbox) {
-        let Some(early) = &mut self.early else { return outbox.push_back(Output::Notice(notice)) };
+    fn notify(&mut self, update: Update, outbox: &mut Outbox) {
+        let Some(early) = &mut self.early else { return outbox.push_back(Output::Update(update)) };
         // No message has been shown yet, and each will come with its room and its earlier versions.
-        if matches!(notice, Notice::Room(_) | Notice::Edited(..)) {
+        if matches!(update, Update::Room(_) | Update::Edited(..)) {
             return;
         }
-        early.push_back(notice);
-        if early.len() > MAX_EARLY_NOTICES {
+        early.push_back(update);
+        if early.len() > MAX_EARLY_UPDATES {
             early.pop_front();
         }
     }

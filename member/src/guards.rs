@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use group::{Group, Lease, Now};
+use chat::Update;
+use group::{Fence, Group, Lease, Now};
 use history::Ballot;
 use overlay::PeerId;
 use tracing::info;
@@ -66,8 +67,8 @@ impl Guards {
         let old = std::mem::replace(&mut self.reported, new);
         if reports && old != new {
             log_change(old, new, group);
-            outbox.extend(old.map(|ballot| Output::Lease(ballot, false)));
-            outbox.extend(new.map(|ballot| Output::Lease(ballot, true)));
+            outbox.extend(old.map(|ballot| Output::Update(Update::Lease { fence: Fence(ballot), held: false })));
+            outbox.extend(new.map(|ballot| Output::Update(Update::Lease { fence: Fence(ballot), held: true })));
         }
         if before != lease || old != new {
             return true;

@@ -5,14 +5,11 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Instant;
 
-use chat::{
-    Alert, AlertError, Annotation, ArchivePage, EditError, Eraser, FileId, Guests, Notice, Person, Receipt, Record,
-    RoomList,
-};
+use chat::{Alert, AlertError, ArchivePage, EditError, Eraser, FileId, Guests, Receipt, Record, RoomList, Update};
 use group::extension::Extension;
 use group::service::{Duty, Level, Machine, StepDownError, Unready, UpgradeError, VotersError};
-use group::{Event, Leader, Lease, Message, Name};
-use history::{Ballot, DisplacedRead, MessageId};
+use group::{Event, Leader, Lease, Name};
+use history::{DisplacedRead, MessageId};
 use overlay::PeerId;
 
 use crate::barrier::Barrier;
@@ -51,23 +48,14 @@ pub enum Output {
     DeleteFile(FileId),
     /// The guests, by which the driver must judge tokens from now on.
     Guests(Arc<Guests>),
-    /// News of the chat for the application.
-    Notice(Notice),
-    /// A message that is a reply, brings a file or has a key.
-    Annotated(Message, Box<Annotation>),
-    /// The [`Event::Left`] of a guest who is likely to return through another member.
-    Moving(Event),
+    /// News for the application.
+    Update(Update),
     /// An event about a retracted or repeated message, which the application must not get.
     Hidden(Event),
     /// An event that waits for the facts of the peers, for a driver that traces. It comes again in another output.
     Held(Event),
-    /// So many older messages are left out, because the facts that may retract them have not arrived. Their
-    /// [`Hidden`](Self::Hidden) events follow.
-    Omitted(u64),
     /// Hand this to [`Member::handle_flushed`](crate::Member::handle_flushed) once the disk has passed it.
     Flush(Barrier),
-    /// The lease with this ballot has begun (true) or ended. Only a member with fixed voters reports it.
-    Lease(Ballot<PeerId>, bool),
     /// One guard of the lease, for all who [asked](crate::Member::request_guard).
     Guard(Lease),
     /// The new end of all guards, or `None` to end them now. If they have lapsed meanwhile, which their holders may have
@@ -125,8 +113,6 @@ pub enum Output {
     AuditFile(FileId),
     /// The [list of runs](crate::Member::list_runs).
     Runs(u64, Result<RunList, ClaimError>),
-    /// The record of a guest with a device here may have [changes](crate::Member::record_changes).
-    RecordChanged(Person),
     /// A guest is [placed](crate::Member::place_guest): true if the driver must take them, and false if their home stays.
     Placed(u64, bool),
     /// A request to page an account, and then to call [`Member::handle_paged`](crate::Member::handle_paged).
@@ -151,8 +137,6 @@ pub enum Output {
     ReadPresence,
     /// This leader has begun a takeover by itself. The driver need not do anything.
     HealingBegun,
-    /// The group goes on without these voters, which have ended.
-    Healed(Vec<Name>),
     /// A message with a file to look up: see `FileCopies::handle_description`.
     DescribeFile(MessageId),
     /// A request to take an extra copy of a file, and then to call

@@ -13,7 +13,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use group::extension;
+use group::{Displaced, extension};
 use history::{Entries, Entry, MAX_MESSAGE_BYTES, MessageId, Say, Session};
 use overlay::PeerId;
 use rusqlite::{Connection, OptionalExtension as _, Result, params};
@@ -23,18 +23,6 @@ use super::batch::ROW_OVERHEAD;
 use super::columns::{self, ENTRY, Unread};
 use super::row::Row;
 use super::unsigned;
-
-/// What has become of the displaced entries.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize)]
-#[non_exhaustive]
-pub struct Displaced {
-    /// The chat messages that were confirmed again at another index since the store was opened.
-    pub moved: u64,
-    /// The chat messages that are on this disk but not in its log. A search still finds them.
-    pub stranded: u64,
-    /// The application entries, proposals and votes that are on this disk but not in its log.
-    pub withheld: u64,
-}
 
 /// The writer's knowledge of the tables, which spares it a look at them for entries that cannot be there.
 #[derive(Clone, Debug, Default)]

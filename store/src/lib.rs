@@ -116,7 +116,6 @@ mod tests;
 
 pub use self::audit::AuditReport;
 pub use self::batch::{Batch, Refusal};
-pub use self::displaced::Displaced;
 pub use self::erasing::Erasure;
 pub use self::error::{Aside, OpenError, Unusable};
 pub use self::event::Event;

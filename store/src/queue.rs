@@ -16,13 +16,12 @@ use std::time::{Duration, Instant};
 
 use chat::Record;
 use futures::channel::oneshot;
-use group::Name;
 use group::fitness::DiskSample;
+use group::{Displaced, Name};
 use overlay::PeerId;
 
 use super::batch::{Batch, Refusal};
 use super::commit::Chore;
-use super::displaced::Displaced;
 use super::log_bounds::LogBounds;
 use super::syncs::Syncs;
 

@@ -23,14 +23,14 @@ use chat::{Annotation, ArchivePage, Record};
 use futures::FutureExt as _;
 use group::fitness::DiskSample;
 use group::service::{Charter, Level};
-use group::{HistoryError, Line, Name, Page, Pattern, Recovered};
+use group::{Displaced, HistoryError, Line, Name, Page, Pattern, Recovered};
 use history::{Entries, Entry, Gaps, Index, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MessageId, Say, Session};
 use overlay::PeerId;
 
 use super::audit::{AuditReport, Audits, Subject};
 use super::batch::Batch;
 use super::damage::{Damage, Findings};
-use super::displaced::{self, Displaced};
+use super::displaced;
 use super::erasure::Hashes;
 use super::error::{OpenError, Unusable};
 use super::event::Event;

@@ -9,10 +9,10 @@ use std::collections::BTreeSet;
 use group::Message;
 
 use super::Chat;
-use crate::action::Notice;
 use crate::annotation::{Annotation, Keyed};
 use crate::erasure::Eraser;
 use crate::retractions::Messages;
+use crate::update::Update;
 
 /// The state of a chat that erases.
 #[derive(Clone, Debug, Default)]
@@ -34,7 +34,7 @@ impl Chat {
     /// refuse the guest URLs and links that removals and sign-outs have ended.
     pub fn begin_level_4(&mut self) {
         self.facts.begin_level_4(&mut self.actions);
-        self.actions.notify(Notice::Guests);
+        self.actions.notify(Update::Guests);
         let retractions = self.facts.hidden().retractions().clone();
         // Even without a retraction, the last run may have ended while a replaced topic was still in its files.
         let may_have_text =

@@ -5,7 +5,7 @@
 //! 1. [`Chat::keep`] works out whom `ben` means, and stores the message in the *mailbox*, the queue of outgoing messages.
 //! 2. When Ben is back, [`Chat::poll_deliveries`] hands the message to the caller, which sends it. This crate does no I/O.
 //! 3. [`Chat::handle_delivered`] takes the outcome. After a failure the message stays, and is tried again. After a
-//!    success, or when it has waited too long, it is deleted. Ana hears of each outcome through a [`Notice::Kept`].
+//!    success, or when it has waited too long, it is deleted. Ana hears of each outcome through an [`Update::Kept`].
 //!
 //! A message waits only for somebody who can be recognised on their return. If Ben had no data directory, the next `ben`
 //! might be another person. So Ana could write to him only while he is here, and her message would expire if he left.
@@ -23,13 +23,13 @@ use history::MessageId;
 use overlay::PeerId;
 
 use super::Chat;
-use crate::action::Notice;
 use crate::guests::Guests;
 use crate::id::{MessageKey, Person};
 use crate::mailbox::{Attempt, KeepError, Kept, KeptState, Letter};
 use crate::people::{Known, People, Role};
 use crate::repeats::{Fingerprint, FirstSending, Progress};
 use crate::retention::{LIFETIME, UNREAD_LIFETIME};
+use crate::update::Update;
 
 impl Chat {
     /// Takes a private message, under an id of this run, that waits for as long as its recipient is away. `to` is a name
@@ -125,7 +125,7 @@ impl Chat {
             }
             let changed_row = self.repeats.handle_kept(kept.id, kept.state);
             self.actions.store(changed_row);
-            self.actions.notify(Notice::Kept(kept));
+            self.actions.notify(Update::Kept(kept));
         }
     }
 

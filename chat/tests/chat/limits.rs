@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use chat::file::{Attachment, Manifest};
-use chat::{Action, Annotation, FileId, FileLimits, Full, Notice, Person, Role};
+use chat::{Action, Annotation, FileId, FileLimits, Full, Person, Role};
 use group::Private;
 use overlay::PeerId;
 
@@ -114,7 +114,7 @@ fn a_failed_upload_spares_the_same_file_while_another_upload_needs_it() {
     }
     let withdrawn = [1, 2].map(|number| {
         alice.chat.end_upload(number, false, now.instant);
-        alice.actions().contains(&Action::Notify(Notice::Withdrawn(file)))
+        alice.actions().contains(&Action::DeleteFile(file))
     });
     assert_eq!(withdrawn, [false, true]);
 }

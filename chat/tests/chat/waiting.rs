@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use chat::{Action, Chat, KeepError, KeptState, Notice, Person, Record, Role};
+use chat::{Action, Chat, KeepError, KeptState, Person, Record, Role, Update};
 use group::{Event, LeftReason, Now, Timestamp};
 
 use crate::{message, peer};
@@ -129,7 +129,7 @@ fn a_message_to_a_member_expires_after_ninety_days_and_its_author_is_told() {
         chat.handle_timeout(day(number));
         assert_eq!(texts(&mut chat, day(number)), [""; 0]);
         let told = std::iter::from_fn(|| chat.poll_action()).find_map(|action| match action {
-            Action::Notify(Notice::Kept(kept)) => Some(kept.state),
+            Action::Notify(Update::Kept(kept)) => Some(kept.state),
             _ => None,
         });
         assert_eq!(told, expected);

@@ -13,7 +13,7 @@ use chat::Capacity;
 use futures::FutureExt;
 use futures::channel::oneshot;
 use futures::future::{BoxFuture, ready};
-use group::{Ended, Entry, HistoryError, Lease, Line, Now, TextFilter};
+use group::{Ended, Entry, Fence, HistoryError, Lease, Line, Now, TextFilter};
 use history::{Index, MessageId};
 use member::{FileDescription, Member};
 use transport::runtime;
@@ -24,7 +24,7 @@ use super::unconfirmed::Lookup;
 use super::{findings, lookups, status, unconfirmed};
 use crate::messaging::commands::UserCommand;
 use crate::messaging::query::Query;
-use crate::services::handlers::{Fence, Handlers};
+use crate::services::handlers::Handlers;
 use crate::status::Status;
 use crate::status::finding::Finding;
 

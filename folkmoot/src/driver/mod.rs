@@ -58,7 +58,7 @@ use futures::FutureExt;
 use futures::channel::oneshot;
 use futures::future::join;
 use group::service::{Duty, Machine, Obstacle};
-use group::{ByeReason, Event, Now};
+use group::{ByeReason, Event, Now, Report};
 use member::{Member, Output};
 use store::Continuation;
 use transport::runtime;
@@ -81,7 +81,6 @@ use crate::notice::Notice;
 use crate::services::handlers::Handlers;
 use crate::settings::config::Config;
 use crate::settings::error::StartError;
-use crate::status::reports::Report;
 use crate::storage::{Done, Job, Storage};
 use crate::time::clock::{alarm, now};
 

@@ -15,10 +15,10 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use chat::{KeptState, Notice};
+use chat::{KeptState, Update};
 use futures::future::select;
 use group::service::Duty;
-use group::{Group, Outgoing};
+use group::{Group, Outgoing, Report};
 use member::{Member, Output};
 use overlay::{Class, Farewell, PeerId};
 use transport::{Batch, Mesh};
@@ -29,10 +29,7 @@ use super::layers::Layers;
 use super::readers::Readers;
 use super::replies::Replies;
 use super::users::LocalUsers;
-use crate::events::update::Update;
 use crate::messaging::cast::Casts;
-use crate::services::handlers::Fence;
-use crate::status::reports::Report;
 use crate::storage::Storage;
 
 const LOG_TARGET: &str = "node::driver::outputs";
@@ -119,28 +116,7 @@ impl Outputs {
             Output::Duty(Duty::Disconnect(peer)) => self.mesh.disconnect(peer),
             Output::Duty(Duty::Require(level)) => self.mesh.require_version(level.protocol_version()),
 
-            // These are events for the application.
-            Output::Annotated(message, annotation) => self.readers.push(Update::Annotated(message, annotation)),
-            Output::Moving(event) => self.readers.push(Update::Moving(event)),
-            Output::Lease(ballot, held) => self.readers.push(Update::Lease { fence: Fence(ballot), held }),
-            Output::Notice(Notice::Retracted(id)) => self.readers.push(Update::Retracted(id)),
-            Output::Notice(Notice::TakenDown(id, by)) => self.readers.push(Update::TakenDown(id, by)),
-            Output::Notice(Notice::Topic(topic)) => self.readers.push(Update::Topic(topic)),
-            Output::Notice(Notice::Room(room)) => self.readers.push(Update::Room(room)),
-            Output::Notice(Notice::Edited(id, replaced)) => self.readers.push(Update::Edited(id, replaced)),
-            Output::Healed(voters) => self.readers.push(Update::Healed(voters)),
-            Output::Omitted(count) => self.readers.push(Update::Omitted(count)),
-            Output::Notice(Notice::Guests) => self.readers.push(Update::Guests),
-            Output::Notice(Notice::Authors) => self.readers.push(Update::Authors),
-            Output::Notice(Notice::Pages) => self.readers.push(Update::Pages),
-            Output::Notice(Notice::Kept(kept)) => {
-                // The final outcome of a private message becomes an event only if no caller has got it as an answer.
-                let has_told_caller = self.replies.handle_attempt(&kept);
-                if !has_told_caller && kept.state != KeptState::Waiting {
-                    self.readers.push(Update::Kept(kept));
-                }
-            }
-            Output::RecordChanged(person) => self.readers.push(Update::Record(person)),
+            Output::Update(update) => self.tell(update),
 
             // These answer the request with the number `id`.
             Output::Placed(id, is_here) => answer!(self.caller(id), Placed, is_here),
@@ -211,6 +187,18 @@ impl Outputs {
             other => return Some(other),
         }
         None
+    }
+
+    /// Passes an update on to the readers.
+    fn tell(&mut self, update: Update) {
+        // The final outcome of a private message becomes an event only if no caller has got it as an answer.
+        if let Update::Kept(kept) = &update {
+            let has_told_caller = self.replies.handle_attempt(kept);
+            if has_told_caller || kept.state == KeptState::Waiting {
+                return;
+            }
+        }
+        self.readers.push(update);
     }
 
     /// Ends a request and returns its caller, after delivering the events that came before the answer.

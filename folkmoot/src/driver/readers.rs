@@ -10,14 +10,13 @@
 use std::mem::discriminant;
 use std::time::{Duration, Instant};
 
+use chat::Update;
 use futures::FutureExt;
 use futures::future::{pending, select_all};
-use group::News;
+use group::{News, Report};
 
 use super::backpressure::Patience;
-use crate::events::update::Update;
 use crate::events::{EventSender, Events, Item, events};
-use crate::status::reports::Report;
 
 /// A reader of events.
 #[derive(Debug)]

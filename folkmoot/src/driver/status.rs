@@ -7,12 +7,11 @@
 use std::iter;
 
 use group::service::Level;
-use group::{Group, Member, Name, Now};
+use group::{Fence, Group, Member, Name, Now};
 use overlay::PeerId;
 use secure::Secret;
 use transport::Mesh;
 
-use crate::services::handlers::Fence;
 use crate::status::reports::Details;
 use crate::status::{AcceptedSecret, BarredPeer, Link, Row, Status, outage};
 use crate::storage::Storage;

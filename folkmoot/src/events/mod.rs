@@ -3,8 +3,6 @@
 //! The application may be slow, or not read at all. The member first waits a little, so that an application that does
 //! read misses nothing of a flood. Then it discards the oldest events, and reports their number.
 
-pub(crate) mod update;
-
 use std::collections::VecDeque;
 use std::future::poll_fn;
 use std::iter;
@@ -12,11 +10,10 @@ use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll};
 
+use chat::Update;
 use futures::Stream;
 use futures::task::AtomicWaker;
 use group::{Event, News};
-
-use crate::events::update::Update;
 
 /// The number of events at which the member stops reading its links: a hundred kilobytes of lines of usual length.
 const FULL: usize = 1024;

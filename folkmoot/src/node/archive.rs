@@ -8,7 +8,7 @@ use std::pin::pin;
 use std::time::Duration;
 
 use chat::file::Attachment;
-use chat::{Annotation, FileId};
+use chat::{Annotation, FileId, Stage};
 use futures::future::{OptionFuture, select};
 use group::{Ended, HistoryError, Line, TextFilter, Timestamp};
 use history::{Index, MessageId};
@@ -18,7 +18,6 @@ use transport::runtime;
 use super::Node;
 use super::progress::Progress;
 use crate::driver::Context;
-use crate::events::update::Stage;
 use crate::messaging::query::{Original, Post, Posts, Query};
 use crate::notice::Notice;
 use crate::storage::{Job, Storage};

@@ -4,14 +4,13 @@ use chat::mention::Callee;
 use chat::{Capacity, Topic};
 use group::fitness::Bottleneck;
 use group::service::Unready;
-use group::{Defects, Ended, Name};
+use group::{Defects, Ended, Fence, Name};
 use member::work::WorkStatus;
 use overlay::PeerId;
 use store::AuditReport;
 
 use super::Node;
 use crate::driver::{Caller, FreeSpace};
-use crate::services::handlers::Fence;
 use crate::status::Status;
 use crate::storage::Storage;
 

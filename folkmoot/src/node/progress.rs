@@ -4,10 +4,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use async_channel::WeakSender;
+use chat::{Stage, Transfer, Update};
 
 use super::Node;
 use crate::driver::Call;
-use crate::events::update::{Stage, Transfer, Update};
 
 /// The time between two reports. A transfer that takes less has none.
 const REPORT_INTERVAL: Duration = Duration::from_millis(250);
@@ -31,7 +31,7 @@ impl Progress {
             && let Some(calls) = self.calls.upgrade()
         {
             *last = Instant::now();
-            let transfer = Transfer { name: self.name.clone(), stage, done, total };
+            let transfer = Transfer::new(self.name.clone(), stage, done, total);
             let _ = calls.try_send(Call::Run(Box::new(|cx| cx.outputs.readers.push(Update::Transfer(transfer)))));
         }
     }

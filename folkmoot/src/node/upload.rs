@@ -3,12 +3,11 @@
 use std::io::Read;
 
 use chat::file::{Attachment, FileName};
-use chat::{FileId, MessageKey, Person};
+use chat::{FileId, MessageKey, Person, Stage};
 use history::MessageId;
 
 use super::Node;
 use super::progress::Progress;
-use crate::events::update::Stage;
 use crate::notice::{Notice, Notices};
 use crate::transfer::files::FileError;
 

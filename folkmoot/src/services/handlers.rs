@@ -12,48 +12,11 @@ use bytes::Bytes;
 use futures::channel::{mpsc, oneshot};
 use futures::future::{BoxFuture, Either, select};
 use futures::{FutureExt, Stream, StreamExt};
-use group::{Done, MAX_REQUEST_NAMES, ServeError, Task};
+use group::{Done, Fence, MAX_REQUEST_NAMES, ServeError, Task};
 use overlay::PeerId;
-use secure::hex;
-use serde::{Serialize, Serializer};
 use transport::runtime;
 
 const LOG_TARGET: &str = "node::services::handlers";
-
-/// The ballot of a leader. Of two leaders, the later has the greater one.
-///
-/// A resource outside of the group should remember the greatest fence, and refuse requests with a lesser one. A leader
-/// that was stopped may not know that another leads by now, and its fence is lesser.
-///
-/// As a text, a fence is 96 hexadecimal digits, which compare as the fence does.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct Fence(pub(crate) history::Ballot<PeerId>);
-
-impl Fence {
-    /// Returns bytes of constant length that compare as the fence does.
-    pub fn to_bytes(self) -> [u8; 48] {
-        let history::Ballot { regime, round, peer } = self.0;
-        let by = !u128::from_be_bytes(*regime.by.0.uuid().as_bytes());
-        let mut bytes = [0; 48];
-        bytes[..8].copy_from_slice(&regime.number.to_be_bytes());
-        bytes[8..24].copy_from_slice(&by.to_be_bytes());
-        bytes[24..32].copy_from_slice(&round.to_be_bytes());
-        bytes[32..].copy_from_slice(peer.uuid().as_bytes());
-        bytes
-    }
-}
-
-impl fmt::Display for Fence {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&hex::encode(&self.to_bytes()))
-    }
-}
-
-impl Serialize for Fence {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_str(self)
-    }
-}
 
 /// A program's own request to the leader.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -6,11 +6,10 @@ use std::thread;
 use std::time::Instant;
 
 use futures::channel::oneshot;
-use group::Lease;
+use group::{Fence, Lease};
 use member::work::Failure;
 
 use crate::notice::{Notice, Notices};
-use crate::services::handlers::Fence;
 use crate::services::term::{Grant, Term};
 
 /// The assurance that no other member leads: see [`Node::leading`](crate::Node::leading).

@@ -5,12 +5,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use futures::channel::oneshot;
-use group::Timestamp;
+use group::{Fence, Timestamp};
 use member::locks::{LockError, LockEvent};
 use serde::Serialize;
 
 use crate::notice::{Notice, Notices};
-use crate::services::handlers::Fence;
 use crate::services::term::{Grant, Term};
 
 /// The assurance that nobody else holds a named lock: see [`Node::lock`](crate::Node::lock).

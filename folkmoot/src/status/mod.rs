@@ -24,7 +24,7 @@ pub(crate) mod work;
 
 use std::time::Duration;
 
-use group::{Barred, Leader, Name, text};
+use group::{Barred, Fence, Leader, Name, text};
 use overlay::{Address, PeerId};
 use secure::SecretId;
 use serde::ser::SerializeStruct as _;
@@ -33,7 +33,6 @@ use store::Syncs;
 use transport::Traffic;
 
 use self::reports::Details;
-use crate::services::handlers::Fence;
 
 /// The status of a peer.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]

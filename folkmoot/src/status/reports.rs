@@ -1,53 +1,15 @@
-//! What a member reports about its history, its disk and its voters.
+//! What a member reports about its disk and its voters.
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::num::NonZeroU64;
 use std::path::PathBuf;
 
-use group::Name;
 use group::service::Level;
-use history::Index;
+use group::{Displaced, Name};
 use member::locks::LockStatus;
 use serde::Serialize;
-use store::Displaced;
 
 use super::finding::Finding;
-
-/// Something that happened to a member's history. A report includes all earlier ones of its kind.
-#[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
-pub enum Report {
-    /// This member's history gave way to another, and the group has taken what it can from its disk.
-    Merged(Displaced),
-    /// This member got a snapshot in place of entries up to this index, and has no events for them. State built from
-    /// [`Event::Entry`](crate::Event::Entry) is incomplete.
-    Missed(Index),
-}
-
-impl fmt::Display for Report {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Merged(Displaced { moved, stranded, withheld, .. }) => {
-                // If nothing has moved, the entries may be from an earlier run, or even an earlier version.
-                match moved {
-                    0 => f.write_str("part of this member's history was replaced")?,
-                    _ => write!(f, "this member's history was merged into another; messages moved: {moved}")?,
-                }
-                if *stranded > 0 {
-                    write!(f, "; messages that only this member's search finds: {stranded}")?;
-                }
-                if *withheld > 0 {
-                    write!(f, "; entries, proposals and votes kept on disk but not replayed: {withheld}")?;
-                }
-                Ok(())
-            }
-            Self::Missed(index) => {
-                write!(f, "this member has skipped to #{index}, because only a snapshot of that history was available")
-            }
-        }
-    }
-}
 
 /// The part of a [`Status`](crate::Status) that is for operators.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]

@@ -16,14 +16,14 @@ use std::time::{Duration, Instant};
 use async_channel::Receiver;
 use election::Epoch;
 use futures::future::BoxFuture;
-use group::Group;
 use group::fitness::DiskSample;
 use group::service::{Duty, Level};
+use group::{Displaced, Group};
 use history::Op;
 use member::state::Task;
 use member::{Flush, Output};
 use overlay::{Incarnation, PeerId};
-use store::{AuditReport, Batch, Displaced, Erasure, Event, Keep, OpenError, Opened, Shortage, Store, Syncs, Unusable};
+use store::{AuditReport, Batch, Erasure, Event, Keep, OpenError, Opened, Shortage, Store, Syncs, Unusable};
 use transport::runtime;
 
 use self::archive::Archive;

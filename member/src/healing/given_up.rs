@@ -3,6 +3,7 @@
 //! Each member tells its person once. And a script may answer the loss of a majority with `takeover ada bob` at any
 //! member, even at one that it has just started again. That command must succeed although the group was quicker.
 
+use chat::Update;
 use group::extension::Extension;
 use group::tags::TAG_HEALED;
 use group::{Group, Name};
@@ -89,7 +90,7 @@ impl GivenUp {
     fn adopt(&mut self, Announcement { record, news }: Announcement, outbox: &mut Outbox) {
         self.record = Some(record);
         if !news.is_empty() {
-            outbox.push_back(Output::Healed(news));
+            outbox.push_back(Output::Update(Update::Healed(news)));
         }
     }
 

@@ -1,6 +1,6 @@
 //! The inputs and questions about alerts.
 
-use chat::{AlertError, Chat, HookId, Person, RoomName};
+use chat::{AlertError, Chat, HookId, Person, RoomName, Update};
 use group::{Event, Message, Name, Now};
 use history::MessageId;
 use overlay::PeerId;
@@ -65,7 +65,7 @@ impl Member {
     pub(super) fn follow_alerts(&mut self, output: &mut Output, now: Now) {
         let chat = self.chat.get();
         match output {
-            Output::Annotated(message, annotation) => {
+            Output::Update(Update::Annotated(message, annotation)) => {
                 self.board.handle_message(message, annotation, chat, &self.group);
                 self.open_alerts(now).annotate(message, annotation);
             }

@@ -18,7 +18,7 @@ mod paging;
 
 use std::time::Instant;
 
-use chat::{Annotation, Chat, Kept, KeptState, Notice, Person};
+use chat::{Annotation, Chat, Kept, KeptState, Person, Update};
 use group::extension::Extension;
 use group::{Direct, Event, Message, Name, Now, Private, Settings};
 use history::{Earliest as _, MessageId};
@@ -99,15 +99,17 @@ impl People {
     /// Looks at an output on its way to the driver.
     pub(crate) fn observe(&mut self, output: &Output, cx: &mut Context<'_>) {
         match output {
-            Output::Notice(Notice::Kept(kept)) => self.handle_kept(kept, cx),
+            Output::Update(Update::Kept(kept)) => self.handle_kept(kept, cx),
             // The guests have changed, or the members that serve a web page and so can hold their records.
-            Output::Guests(_) | Output::Notice(Notice::Pages) => {
+            Output::Guests(_) | Output::Update(Update::Pages) => {
                 self.devices.review_all();
                 self.deposits.handle_keepers(&self.devices, cx);
             }
-            Output::Annotated(message, annotation) => self.paging.handle_message(message, annotation, cx),
+            Output::Update(Update::Annotated(message, annotation)) => {
+                self.paging.handle_message(message, annotation, cx)
+            }
             // Messages were left out, and any calls in them too.
-            Output::Omitted(_) => self.paging.report_loss(cx),
+            Output::Update(Update::Omitted(_)) => self.paging.report_loss(cx),
             // Without a paging command, the events are not worth cloning.
             Output::Group(group::Output::News(news)) if self.paging.is_active() => {
                 for event in news.clone() {

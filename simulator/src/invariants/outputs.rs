@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::time::Instant;
 
-use chat::{KeptState, Notice};
+use chat::{KeptState, Update};
 use group::{AllowError, Direct, Event, Message, Output, Private, RemoveError, UserRefusal};
 use history::{Entry, Index, Log, MessageId, Session};
 use overlay::PeerId;
@@ -61,7 +61,7 @@ impl Invariants {
     pub fn hear_member(&mut self, run: u32, log: &Log<PeerId>, output: &member::Output, now: Instant) -> Verdict {
         match output {
             member::Output::Group(output) => self.hear(run, log, output, now),
-            member::Output::Annotated(message, annotation) => {
+            member::Output::Update(Update::Annotated(message, annotation)) => {
                 self.rooms.note_shown(run, message.id);
                 if self.authors.note_if_announced(message, annotation) {
                     self.once.note_said(message.id);
@@ -69,7 +69,7 @@ impl Invariants {
                 }
                 self.hear_shown(run, log, &Event::Message(message.clone()), now)
             }
-            member::Output::Moving(event) => {
+            member::Output::Update(Update::Moving(event)) => {
                 self.coverage.moving += 1;
                 self.hear_shown(run, log, event, now)
             }
@@ -85,21 +85,21 @@ impl Invariants {
                 self.held.entry(run).or_default().push_back(event.clone());
                 self.hear_event(run, log, event, now)
             }
-            member::Output::Notice(Notice::Retracted(id)) => {
+            member::Output::Update(Update::Retracted(id)) => {
                 self.archive.note_retracted(*id);
                 self.retractions.note_time(run, *id, now);
                 self.retractions.note_reported(run, *id)
             }
-            member::Output::Omitted(count) => {
+            member::Output::Update(Update::Omitted(count)) => {
                 self.coverage.omitted += 1;
                 self.retractions.note_omitted(run, *count);
                 Ok(())
             }
-            member::Output::Notice(Notice::Kept(kept)) if kept.state == KeptState::Delivered => {
+            member::Output::Update(Update::Kept(kept)) if kept.state == KeptState::Delivered => {
                 self.coverage.mail += 1;
                 self.people.note_delivered(kept.id).unwrap_or_else(|| self.mailbox.note_delivered(kept.id))
             }
-            member::Output::Notice(Notice::Kept(kept)) if kept.state == KeptState::Expired => {
+            member::Output::Update(Update::Kept(kept)) if kept.state == KeptState::Expired => {
                 self.mailbox.note_expired(kept.id).map_or(Ok(()), |person| self.revocations.note_given_up(run, person))
             }
             member::Output::VotersChanged(request, verdict) => self.voters.note_verdict(*request, verdict),

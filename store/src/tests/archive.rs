@@ -4,6 +4,7 @@ use std::ops::Range;
 use std::time::SystemTime;
 
 use chat::ArchivePage;
+use group::Displaced;
 use history::Gaps;
 use rusqlite::Connection;
 
@@ -273,7 +274,8 @@ fn a_stranded_message_that_a_page_brings_is_no_longer_stranded() {
     write(&opened, batch(2, vec![restart(100, 0)]));
     assert_eq!(opened.store.displaced().1.stranded, 3);
     write(&opened, Batch { archive: page_of(&source(theirs.path()), 2..5), ..batch(3, Vec::new()) });
-    assert_eq!(opened.store.displaced().1, Displaced { stranded: 1, ..Displaced::default() });
+    let Displaced { moved, stranded, withheld, .. } = opened.store.displaced().1;
+    assert_eq!((moved, stranded, withheld), (0, 1, 0));
 }
 
 #[test]

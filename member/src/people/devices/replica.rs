@@ -12,7 +12,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use chat::{Guest, KeptState};
+use chat::{Guest, KeptState, Update};
 use history::MessageId;
 use overlay::PeerId;
 
@@ -180,7 +180,7 @@ impl Replica {
         let is_replicating = self.replicate(&Owner::of_guest(guest), log, cx);
         if !self.devices.is_empty() && self.reported_version < self.record.version() {
             self.reported_version = self.record.version();
-            cx.outbox.push_back(Output::RecordChanged(guest.person));
+            cx.outbox.push_back(Output::Update(Update::Record(guest.person)));
         }
         self.send_receipts(guest, cx);
         let is_home_undecided = self.settle_home(guest, cx);

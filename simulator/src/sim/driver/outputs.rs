@@ -63,7 +63,7 @@ impl Driver<'_> {
                 self.check(verdict);
             }
             Output::Guests(guests) => return self.follow_guests(guests),
-            Output::RecordChanged(person) => return self.refresh_tab(person),
+            Output::Update(chat::Update::Record(person)) => return self.refresh_tab(person),
             Output::Page(ref call) => self.page(call),
             // Other plans never ask for the open alerts, so these reads would only slow them down.
             Output::ReadLog(_) if self.others.paging.is_none() => return,

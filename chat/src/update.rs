@@ -1,16 +1,24 @@
-//! Everything that happens to a member, including the kinds that came after [`Event`] was frozen.
+//! Everything that a member tells its application.
+//!
+//! The group's [`Event`] knows only members and plain messages. An [`Update`] is such an event, or news that has no
+//! event: when Ana retracts a message, for example, Ben's program gets [`Update::Retracted`].
+//!
+//! The crate `folkmoot` exports these types as they are, so they are public API. They are defined here because this is
+//! the lowest crate that knows all their parts. So an update keeps one form from its cause to its reader.
 
 use std::borrow::Cow;
 
-use chat::{Annotation, Kept, Person, Room, Topic};
-use group::{Event, Message, Name};
+use group::{Event, Fence, Message, Name, Report};
 use history::MessageId;
 use serde::{Deserialize, Serialize};
 
-use crate::services::handlers::Fence;
-use crate::status::reports::Report;
+use crate::annotation::Annotation;
+use crate::id::Person;
+use crate::mailbox::Kept;
+use crate::rooms::Room;
+use crate::topic::Topic;
 
-/// Something that happened: see [`Events::updates`](crate::Events::updates).
+/// Something that happened: see `Events::updates`.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Update {
@@ -20,7 +28,7 @@ pub enum Update {
     Event(Event),
     /// An [`Event::Message`] that is a reply, brings a file or has a key.
     Annotated(Message, Box<Annotation>),
-    /// The [`Event::Left`] of a guest whose member died or let go. The same [`Person`](crate::Person) is likely to join
+    /// The [`Event::Left`] of a guest whose member died or let go. The same [`Person`] is likely to join
     /// through another member within seconds.
     Moving(Event),
     /// Somebody has retracted a message, which this member may never have shown.
@@ -79,6 +87,13 @@ pub struct Transfer {
     pub total: u64,
 }
 
+impl Transfer {
+    #[doc(hidden)]
+    pub fn new(name: String, stage: Stage, done: u64, total: u64) -> Self {
+        Self { name, stage, done, total }
+    }
+}
+
 /// A stage of a [`Transfer`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -93,7 +108,7 @@ pub enum Stage {
 }
 
 impl Update {
-    /// Returns the event that a reader of [`Events`](crate::Events) gets for this update, if any.
+    /// Returns the event that a reader of `Events` gets for this update, if any.
     pub fn into_event(self) -> Option<Event> {
         match self {
             Self::Event(event) | Self::Moving(event) => Some(event),
