@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use chat::FileId;
 
-use crate::output::Output;
+use crate::output::{AppAction, FileAction, Output};
 use crate::task::Snapshot;
 
 /// The average pace. It covers the default quota of files in under six hours, unless they are small.
@@ -56,12 +56,12 @@ impl Audits {
             && self.state_due <= now
         {
             self.state_due = now + STATE_PAUSE + reading_time(saved.size);
-            return Some(Output::AuditState);
+            return Some(Output::App(AppAction::AuditState));
         }
         match &mut self.pass {
             Pass::Resting if self.file_due <= now => {
                 self.pass = Pass::Listing;
-                Some(Output::ListFiles)
+                Some(Output::File(FileAction::List))
             }
             Pass::Checking(left) if self.file_due <= now => {
                 let Some((file, size)) = left.pop() else {
@@ -70,7 +70,7 @@ impl Audits {
                     return None;
                 };
                 self.file_due = now + FILE_PAUSE + reading_time(size);
-                Some(Output::AuditFile(file))
+                Some(Output::File(FileAction::Audit(file)))
             }
             Pass::Resting | Pass::Listing | Pass::Checking(_) => None,
         }

@@ -13,7 +13,7 @@ use overlay::{Incarnation, PeerId};
 use crate::authors::{self, AuthorSearch};
 use crate::barrier::Barrier;
 use crate::holdback::{self, Holdback, Released};
-use crate::output::{Outbox, Output};
+use crate::output::{AppAction, DiskAction, FileAction, NetAction, Observation, Outbox, Output};
 
 /// The most updates that wait for this member's admission. A newcomer learns of every retraction there ever was.
 const MAX_EARLY_UPDATES: usize = 512;
@@ -83,25 +83,29 @@ impl ChatLayer {
 
     pub(crate) fn handle_extension(&mut self, extension: Extension, outbox: &mut Outbox, now: Now) {
         let Now { instant: now, wall } = now;
-        match &extension {
+        match extension {
             Extension::Contact(peer) => {
                 self.holdback.handle_contact(wall);
-                self.chat.handle_contact(*peer, now);
+                self.chat.handle_contact(peer, now);
+                outbox.push_back(Output::Net(NetAction::Contact(peer)));
             }
-            Extension::Envelope(from, TAG_LATER_FACTS, content) => {
-                return self.chat.handle_later_message(*from, content, now);
+            Extension::Lost(peer) => {
+                self.chat.handle_lost(peer);
+                outbox.push_back(Output::Net(NetAction::Lost(peer)));
             }
-            Extension::Lost(peer) => self.chat.handle_lost(*peer),
-            Extension::Envelope(from, TAG_CHAT, content) => return self.chat.handle_message(*from, content, now),
+            Extension::Envelope(from, TAG_CHAT, content) => self.chat.handle_message(from, &content, now),
+            Extension::Envelope(from, TAG_LATER_FACTS, content) => self.chat.handle_later_message(from, &content, now),
+            Extension::Envelope(from, tag, content) => {
+                outbox.push_back(Output::Net(NetAction::TakeEnvelope { from, tag, content }));
+            }
             Extension::Annotation(message, tag, content) => {
-                if let Some(annotation) = Annotation::decode(*tag, content) {
-                    self.chat.handle_annotation(*message, &annotation);
+                if let Some(annotation) = Annotation::decode(tag, &content) {
+                    self.chat.handle_annotation(message, &annotation);
                 }
-                return;
             }
-            _ => {}
+            // The member gives these to the board of alerts alone.
+            Extension::Skipped(..) => {}
         }
-        outbox.push_back(Output::Extension(extension));
     }
 
     /// Shows the chat an output of the group, and passes it on.
@@ -135,7 +139,7 @@ impl ChatLayer {
             group::Output::Delivered(id, delivered) => self.chat.handle_delivered(id, delivered),
             _ => {}
         }
-        outbox.push_back(Output::Group(output));
+        outbox.push_back(output.into());
     }
 
     pub(crate) fn handle_kept(&mut self, sender: PeerId, id: MessageId, is_stored: bool, group: &mut Group) {
@@ -172,7 +176,7 @@ impl ChatLayer {
         let is_kept = self.keep(private.clone(), sender, outbox, now);
         if is_kept {
             self.chat.handle_private(&private, group.me().id);
-            outbox.push_back(Output::Group(group::Output::News(Event::Private(private).into())));
+            outbox.push_back(Output::News(Event::Private(private).into()));
         }
         is_kept
     }
@@ -181,7 +185,7 @@ impl ChatLayer {
     pub(crate) fn drain_actions(&mut self, outbox: &mut Outbox) {
         if !Arc::ptr_eq(&self.rooms, self.chat.rooms()) {
             let known = std::mem::replace(&mut self.rooms, self.chat.rooms().clone());
-            outbox.extend((known != self.rooms).then(|| Output::Rooms(self.rooms.clone())));
+            outbox.extend((known != self.rooms).then(|| Output::App(AppAction::Rooms(self.rooms.clone()))));
         }
         let mut first = self.chat.poll_action();
         if first.is_none() {
@@ -192,22 +196,22 @@ impl ChatLayer {
         let mut has_new_guests = false;
         while let Some(action) = first.take().or_else(|| self.chat.poll_action()) {
             match action {
-                Action::Send(to, content) => sends.push(Output::Send(to, TAG_CHAT, content)),
-                Action::SendLater(to, content) => sends.push(Output::Send(to, TAG_LATER_FACTS, content)),
+                Action::Send(to, content) => sends.push(Output::envelope(to, TAG_CHAT, content)),
+                Action::SendLater(to, content) => sends.push(Output::envelope(to, TAG_LATER_FACTS, content)),
                 Action::Store(record) => records.push(record),
                 Action::Notify(Update::Guests) => has_new_guests = true,
-                Action::DeleteFile(file) => outbox.push_back(Output::DeleteFile(file)),
+                Action::DeleteFile(file) => outbox.push_back(Output::File(FileAction::Delete(file))),
                 Action::Notify(update) => self.notify(update, outbox),
             }
         }
         // The guests come first: a peer that hears that this member knows a token may send its bearer here at once.
         if has_new_guests {
-            outbox.push_back(Output::Guests(self.chat.guests().clone()));
+            outbox.push_back(Output::App(AppAction::Guests(self.chat.guests().clone())));
             self.notify(Update::Guests, outbox);
         }
         outbox.extend(sends);
         if !records.is_empty() {
-            outbox.push_back(Output::Store(records));
+            outbox.push_back(Output::store(records));
         }
     }
 
@@ -248,7 +252,7 @@ impl ChatLayer {
         let id = private.id;
         self.chat.handle_private(&private, group.me().id);
         if self.chat.inbox().has_copy_of(&private) {
-            return outbox.push_back(Output::Flush(Barrier::Receipt { sender, id }));
+            return outbox.push_back(Output::Disk(DiskAction::Flush(Barrier::Receipt { sender, id })));
         }
         let is_kept = self.keep(private.clone(), sender, outbox, now);
         // A full inbox hides nothing from somebody who is watching the terminal.
@@ -256,7 +260,7 @@ impl ChatLayer {
             self.show_once(private, sender, outbox);
         }
         if is_kept {
-            outbox.push_back(Output::Flush(Barrier::Receipt { sender, id }));
+            outbox.push_back(Output::Disk(DiskAction::Flush(Barrier::Receipt { sender, id })));
         } else {
             group.handle_handed(sender, id, false);
         }
@@ -281,7 +285,7 @@ impl ChatLayer {
             self.unacknowledged.pop_front();
         }
         self.unacknowledged.push_back((private.id, sender));
-        outbox.push_back(Output::Group(group::Output::News(Event::Private(private).into())));
+        outbox.push_back(Output::News(Event::Private(private).into()));
     }
 
     fn take_unacknowledged(&mut self, id: MessageId) -> Option<PeerId> {
@@ -294,7 +298,7 @@ impl ChatLayer {
         for private in self.chat.unseen() {
             if !self.chat.inbox().awaits_person(private.id) {
                 self.chat.mark_seen(private.id);
-                outbox.push_back(Output::Group(group::Output::News(Event::Private(private).into())));
+                outbox.push_back(Output::News(Event::Private(private).into()));
             }
         }
     }
@@ -305,7 +309,11 @@ impl ChatLayer {
             outbox.push_back(Output::Update(Update::Omitted(omitted)));
         }
         for (event, is_omitted) in events {
-            outbox.push_back(if is_omitted { Output::Hidden(event) } else { self.filter(event, group, now) });
+            outbox.push_back(if is_omitted {
+                Output::Observation(Observation::Hidden(event))
+            } else {
+                self.filter(event, group, now)
+            });
         }
     }
 
@@ -319,12 +327,12 @@ impl ChatLayer {
         }
         let is_moving = matches!(&event, Event::Left { id, reason, .. } if self.is_moving(*id, *reason));
         match (self.chat.handle_event(&event, now), event) {
-            (Verdict::Drop, event) => Output::Hidden(event),
+            (Verdict::Drop, event) => Output::Observation(Observation::Hidden(event)),
             (Verdict::Annotate(annotation), Event::Message(message)) => {
                 Output::Update(Update::Annotated(message, annotation.into()))
             }
             (_, event) if is_moving => Output::Update(Update::Moving(event)),
-            (_, event) => Output::Group(group::Output::News(event.into())),
+            (_, event) => Output::News(event.into()),
         }
     }
 

@@ -9,7 +9,7 @@ use group::Group;
 use history::MessageId;
 
 use crate::durability::{Durability, Goal, Message, Ticket, Verdict};
-use crate::output::{Outbox, Output};
+use crate::output::{Answer, Outbox, Output};
 use crate::reports::NotStored;
 
 /// How long the author waits. A member that has forwarded the command waits twice as long.
@@ -43,7 +43,7 @@ impl Edits {
             if outcome.is_err() {
                 self.overdue.insert(correction);
             }
-            outbox.push_back(Output::Edited(request, outcome));
+            outbox.push_back(Output::Answer(request, Answer::Edited(outcome)));
         }
     }
 

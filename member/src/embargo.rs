@@ -10,7 +10,7 @@ use group::extension::Extension;
 use overlay::PeerId;
 
 use crate::envelope::{TAG_CLOCK, TAG_RENEWAL, TAG_WORK};
-use crate::output::Output;
+use crate::output::{NetAction, Output};
 
 /// The most messages that wait for one peer. Further ones are lost, as in a link's full queue, and are repaired alike.
 const MAX_HELD: usize = 256;
@@ -28,15 +28,17 @@ impl Embargo {
             return Some(output);
         }
         match output {
-            Output::Group(group::Output::Send(to, message)) if message.is_content() => {
-                self.split(to, group, |to| Output::Group(group::Output::Send(to, message.clone())))
+            Output::Net(NetAction::Send(to, message)) if message.is_content() => {
+                self.split(to, group, |to| Output::Net(NetAction::Send(to, message.clone())))
             }
             // Any other tag counts as content, so that a new layer is safe by default.
-            Output::Send(to, tag, content) if !matches!(tag, TAG_WORK | TAG_CLOCK | TAG_RENEWAL) => {
-                self.split(to, group, |to| Output::Send(to, tag, content.clone()))
+            Output::Net(NetAction::SendEnvelope { to, tag, content })
+                if !matches!(tag, TAG_WORK | TAG_CLOCK | TAG_RENEWAL) =>
+            {
+                self.split(to, group, |to| Output::envelope(to, tag, content.clone()))
             }
             // The driver answers requests for files and snapshots by itself, so the request has to wait instead.
-            Output::Extension(Extension::Envelope(from, ..)) => self.split(vec![from], group, |_| output.clone()),
+            Output::Net(NetAction::TakeEnvelope { from, .. }) => self.split(vec![from], group, |_| output.clone()),
             _ => Some(output),
         }
     }

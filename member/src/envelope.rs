@@ -19,7 +19,7 @@ pub fn envelope_class(tag: u16) -> Class {
 
 pub(crate) fn send(to: Vec<PeerId>, tag: u16, message: &impl Serialize, outbox: &mut Outbox) {
     if !to.is_empty() {
-        outbox.push_back(Output::Send(to, tag, overlay::encode(message).expect("its texts are short")));
+        outbox.push_back(Output::envelope(to, tag, overlay::encode(message).expect("its texts are short")));
     }
 }
 

@@ -1,7 +1,7 @@
 //! Erases retracted text wherever this member keeps it.
 //!
 //! When Ana retracts a message, each member that hears of it first erases the text in memory, so that it sends it to
-//! nobody and never stores it again. It then asks its disk to erase the copies there, with [`Output::Erase`]. The disk
+//! nobody and never stores it again. It then asks its disk to erase the copies there, with [`DiskAction::Erase`]. The disk
 //! gets one such request at a time, and later retractions gather for the next.
 //!
 //! None of this happens below level 4. On reaching that level, and at each start, the member erases all that was ever
@@ -14,7 +14,7 @@ use chat::{Chat, Eraser};
 use group::service::Level;
 use group::{Group, Now};
 
-use crate::output::{Outbox, Output};
+use crate::output::{DiskAction, Outbox, Output};
 
 /// The pause after the disk could not be read.
 const RETRY: Duration = Duration::from_secs(2);
@@ -65,7 +65,7 @@ impl Erasure {
         }
         self.retry_at = None;
         let Some(eraser) = self.waiting.take() else { return false };
-        outbox.push_back(Output::Erase(eraser.clone()));
+        outbox.push_back(Output::Disk(DiskAction::Erase(eraser.clone())));
         self.under_way = Some(eraser);
         true
     }

@@ -8,7 +8,7 @@ use history::Ballot;
 use overlay::PeerId;
 use tracing::info;
 
-use crate::output::{Outbox, Output};
+use crate::output::{AppAction, Outbox, Output};
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Guards {
@@ -42,7 +42,7 @@ impl Guards {
         self.issued.remove(&ballot);
         // A guard of an earlier lease must not end those of the present one.
         if !self.is_held() {
-            outbox.push_back(Output::ExtendGuards(None));
+            outbox.push_back(Output::App(AppAction::ExtendGuards(None)));
         }
         group.handle_guards(ballot, false, now);
     }
@@ -60,7 +60,7 @@ impl Guards {
             let new = lease.map(|lease| lease.ballot);
             if old.is_some_and(|ballot| self.issued.contains_key(&ballot)) {
                 let until = if old == new { lease.map(|lease| lease.until) } else { None };
-                outbox.push_back(Output::ExtendGuards(until));
+                outbox.push_back(Output::App(AppAction::ExtendGuards(until)));
             }
         }
         let new = group.lease(now.instant).map(|lease| lease.ballot);
@@ -80,7 +80,7 @@ impl Guards {
         *self.issued.entry(lease.ballot).or_default() += 1;
         self.is_requested = false;
         group.handle_guards(lease.ballot, true, now);
-        outbox.push_back(Output::Guard(lease));
+        outbox.push_back(Output::App(AppAction::Guard(lease)));
         true
     }
 

@@ -9,7 +9,7 @@ use chat::Chat;
 use group::{Event, Group, Message, Now, Timestamp};
 use overlay::PeerId;
 
-use crate::output::{Outbox, Output};
+use crate::output::{Observation, Outbox, Output};
 
 /// The longest wait for facts. The older messages are omitted after it.
 pub const FACTS_TIMEOUT: Duration = Duration::from_secs(2);
@@ -83,7 +83,7 @@ impl Holdback {
         let is_live = matches!(event, Event::Message(_)) && !is_older;
         wait.has_earlier |= is_earlier;
         wait.bytes += event.bytes() + OVERHEAD;
-        outbox.push_back(Output::Held(event.clone()));
+        outbox.push_back(Output::Observation(Observation::Held(event.clone())));
         wait.events.push((event, is_older));
         let is_over = is_live && wait.has_earlier || wait.bytes > MAX_HELD_BYTES;
         if is_over { self.release(chat) } else { Vec::new() }

@@ -96,7 +96,9 @@ pub use crate::holdback::{FACTS_TIMEOUT, FILL_TIMEOUT};
 pub use crate::identity::Removable;
 pub use crate::incidents::RunCounts;
 pub use crate::member::Member;
-pub use crate::output::Output;
+pub use crate::output::{
+    Answer, AppAction, DiskAction, FileAction, Membership, NetAction, Observation, Output, RequestNumber,
+};
 pub use crate::retention::Limit;
 pub use crate::setup::Setup;
 pub use crate::verdict::{ClaimError, MissedRun, RunDetails, RunList, Verdict};

@@ -5,7 +5,7 @@ use group::{Group, Name, Now};
 use history::Ballot;
 use overlay::PeerId;
 
-use crate::output::{Outbox, Output};
+use crate::output::{Membership, Outbox, Output};
 use crate::response::LockError;
 use crate::work::Work;
 
@@ -29,7 +29,7 @@ impl Choice {
         let theirs = group.machine().or_else(|| work.machines().find(|machine| *machine == Machine::Program));
         if let Some(theirs) = theirs.filter(|theirs| *theirs != own) {
             self.own = None;
-            outbox.push_back(Output::OtherMachine(theirs));
+            outbox.push_back(Output::Membership(Membership::OtherMachine(theirs)));
         }
     }
 

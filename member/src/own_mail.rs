@@ -12,7 +12,7 @@ use group::{Direct, Event, Group, Now, Private};
 use crate::barrier::Barrier;
 use crate::chat_layer::ChatLayer;
 use crate::holdback;
-use crate::output::{Outbox, Output};
+use crate::output::{DiskAction, Outbox, Output};
 use crate::people::{Devices, Stage};
 
 /// What a member lends to this part for one call.
@@ -40,7 +40,7 @@ impl OwnMail {
         let me = cx.group.me().id;
         if cx.devices.has_had(me, &direct.private) {
             let receipt = Barrier::Receipt { sender: direct.sender, id: direct.private.id };
-            cx.outbox.push_back(Output::Flush(receipt));
+            cx.outbox.push_back(Output::Disk(DiskAction::Flush(receipt)));
             return;
         }
         let private = direct.private.clone();

@@ -11,7 +11,7 @@ use group::Name;
 use history::MessageId;
 use overlay::PeerId;
 
-use crate::output::{Outbox, Output};
+use crate::output::{Answer, AppAction, Outbox, Output};
 
 /// The removals that wait for a lookup, by the numbers of their requests.
 #[derive(Clone, Debug, Default)]
@@ -65,10 +65,11 @@ impl Removals {
     fn proceed(&mut self, request: u64, removal: Removal, outbox: &mut Outbox) {
         // One lookup at a time, so that thousands of them do not hold up other readers of the history.
         if let Some(&message) = removal.unchecked.last() {
-            outbox.push_back(Output::FindAuthor(request, message));
+            outbox.push_back(Output::App(AppAction::FindAuthor(request, message)));
             self.0.insert(request, removal);
         } else {
-            outbox.push_back(Output::GuestRemoved(request, removal.receipt, removal.files));
+            let answer = Answer::GuestRemoved { receipt: removal.receipt, files: removal.files };
+            outbox.push_back(Output::Answer(request, answer));
         }
     }
 }

@@ -179,7 +179,7 @@ impl Requester {
 
 fn numbered(to: PeerId, tag: u16, number: u64, message: &impl Serialize) -> Output {
     let message = overlay::encode(message).expect("it has one checked text, one page, or a bounded list of files");
-    Output::Send(vec![to], tag, [&number.to_be_bytes()[..], &message].concat())
+    Output::envelope(vec![to], tag, [&number.to_be_bytes()[..], &message].concat())
 }
 
 #[cfg(test)]
@@ -188,6 +188,7 @@ mod tests {
     use uuid::Uuid;
 
     use super::*;
+    use crate::output::NetAction;
     use crate::testing::{SECOND, start};
 
     const PEER: PeerId = PeerId::new(Uuid::from_u128(1));
@@ -230,7 +231,9 @@ mod tests {
         let mut outbox = Outbox::new();
         rpc.handle_extension(&Extension::Contact(PEER));
         rpc.ask(PEER, &42_u8, (), now + SECOND, &mut outbox);
-        let Some(Output::Send(_, _, request)) = outbox.pop_front() else { panic!("nothing was sent") };
+        let Some(Output::Net(NetAction::SendEnvelope { content: request, .. })) = outbox.pop_front() else {
+            panic!("nothing was sent")
+        };
         assert_eq!(request[8..], [42]);
         (rpc, [&request[..8], &[1]].concat().into())
     }

@@ -53,7 +53,7 @@ pub struct Setup {
     pub announces: bool,
     /// True if guests get their private messages from their [records](crate::personal), and not as the group's outputs.
     pub serves_devices: bool,
-    /// True if the driver can [page](crate::Output::Page) accounts.
+    /// True if the driver can [page](crate::AppAction::Page) accounts.
     pub is_pager: bool,
     /// Whom else it pages, and how often.
     pub paging: PagingSetup,

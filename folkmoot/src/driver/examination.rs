@@ -9,13 +9,13 @@
 
 use std::time::Duration;
 
+use futures::channel::oneshot;
 use futures::future::OptionFuture;
 use group::Now;
-use member::Member;
 use member::reports::{FileCount, HostReport};
+use member::{Answer, Member};
 use transport::runtime::{spawn_blocking, timeout};
 
-use super::callers::Caller;
 use super::calls::Context;
 use super::findings::host_findings;
 use super::monitor::Monitor;
@@ -65,8 +65,8 @@ impl FreeSpace {
 impl Examination {
     /// Begins to gather the facts. The future borrows nothing, so the driver goes on while somebody waits for it.
     pub(crate) fn begin(cx: &mut Context<'_>) -> impl Future<Output = Self> + Send + use<> {
-        let count_missing = |request| cx.member.file_copies().count_missing(request, cx.now);
-        let missing = cx.outputs.replies.ask(Caller::FilesCounted, count_missing);
+        let (caller, missing) = oneshot::channel();
+        cx.member.file_copies().count_missing(cx.outputs.replies.add(caller), cx.now);
         let storage = cx.outputs.storage.as_ref();
         let base = OptionFuture::from(storage.map(Storage::log_base));
         let free = FreeSpace::measure(storage);
@@ -76,7 +76,7 @@ impl Examination {
                 free,
                 // The disk may have timed out, or there may be none.
                 log_base: base.flatten().flatten(),
-                missing_files: missing.unwrap_or(None),
+                missing_files: if let Ok(Answer::FilesCounted(count)) = missing { count } else { None },
             }
         }
     }

@@ -1,19 +1,17 @@
-//! Passes outputs of the member to the parts that run beside the driver, which are called *layers* here.
+//! The parts that run beside the driver, which are called *layers* here.
 //!
 //! Some features need threads, files or the application's own code: the transfer of files, health checks, the
 //! replicated state machine, and the *guards* that a program holds while it works as the leader or under a lock. The
-//! member only decides what they do. When host a gets the lease, for example, its member emits `Output::Guard`, and
-//! `Guards` wakes the program that waits in `Node::leading`.
+//! member only decides what they do. When host a gets the lease, for example, its member emits `AppAction::Guard`,
+//! and `Guards` wakes the program that waits in `Node::leading`.
 //!
 //! [`Shared`] is the part that other threads use too, without asking the driver.
 
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
 use chat::{Guests, RoomList};
-use group::extension::Extension;
-use member::Output;
 
 use crate::presence::Presence;
 use crate::services::checks::Checks;
@@ -72,34 +70,11 @@ pub(crate) struct Layers {
 }
 
 impl Layers {
-    /// Carries out an output that is for one of these parts, and returns any other. An output for a pager or a state
-    /// machine that this member lacks is dropped.
-    pub(super) fn carry_out(&mut self, output: Output) -> Option<Output> {
-        let Shared { exchange, files, guests, rooms, .. } = &self.shared;
-        match output {
-            Output::Send(to, tag, content) => exchange.send(&to, tag, &[&content]),
-            Output::Extension(Extension::Envelope(from, tag, content)) => exchange.handle_envelope(from, tag, content),
-            Output::Extension(ref change @ (Extension::Contact(peer) | Extension::Lost(peer))) => {
-                let is_in_contact = matches!(change, Extension::Contact(_));
-                exchange.handle_peer(peer, is_in_contact);
-            }
-            Output::DeleteFile(file) => files.remove(file),
-            Output::PinFiles(needed) => files.pin(needed),
-            Output::AuditFile(file) => files.request_audit(file),
-            Output::Guests(latest) => *guests.lock().unwrap_or_else(PoisonError::into_inner) = latest,
-            Output::Rooms(latest) => *rooms.lock().unwrap_or_else(PoisonError::into_inner) = latest,
-            Output::Page(call) => _ = self.pager.as_ref()?.try_send(PagerTask::Page(call)),
-            Output::CallsMissed => _ = self.pager.as_ref()?.try_send(PagerTask::ReportLoss),
-            Output::OwnCall(news) => _ = self.pager.as_ref()?.try_send(PagerTask::Note(news)),
-            Output::WritePresence(file) => self.presence.as_ref()?.update(*file),
-            Output::Guard(lease) => self.guards.issue(lease),
-            Output::Lock(request, event) => self.locks.handle_event(request, event),
-            Output::State(task) => self.machine.as_ref()?.run(task),
-            Output::Submitted(request, id) => self.machine.as_mut()?.finish_write(request, id),
-            Output::ReadIndex(request, index) => self.machine.as_mut()?.finish_read(request, index),
-            other => return Some(other),
+    /// Queues a task for the pager, unless there is none or its queue is full.
+    pub(super) fn tell_pager(&self, task: PagerTask) {
+        if let Some(pager) = &self.pager {
+            let _ = pager.try_send(task);
         }
-        None
     }
 
     /// Ends the transfers, the guards of the lease and of locks, and the state machine.

@@ -13,32 +13,32 @@
 //!
 //! 1. `Node::say` puts a `Submit` into a channel. [`Driver::take_batch`] gets it from `inputs` as an `Input::Submit`.
 //! 2. [`Driver::handle`] has `Submit::run` pass the text to `Member::say`, which gives it an id.
-//! 3. [`Driver::carry_out`] polls the member's outputs. One of them is `group::Output::Send`, addressed to Ben.
+//! 3. [`Driver::carry_out`] polls the member's outputs. One of them is `NetAction::Send`, addressed to Ben.
 //! 4. `Outputs::send`, in `outputs`, encodes it. `bulk` collects it with the other messages of this turn.
 //! 5. `Outputs::flush` passes these to `transport::Mesh::multicast`. The *mesh* is this member's set of encrypted
 //!    connections (*links*) to the others. It writes a short batch to Ben's socket at once if nothing else waits, and
 //!    otherwise queues it on his link. Then `replies` gives the id to Ana's program.
 //! 6. At Ben's member, [`Driver::handle_mesh`] gets `transport::Event::Frames`, and passes them to the group. That
-//!    yields `group::Output::News`, which `readers` puts into his program's stream of events.
+//!    yields `Output::News`, which `readers` puts into his program's stream of events.
 //!
 //! # Where to read
 //!
 //! - **In:** `inputs` merges all sources, and `backpressure` says when one has to wait. `calls` lets the API run a
 //!   closure on the driver.
-//! - **Out:** `outputs` routes each output. It may go to the mesh (`bulk`), the streams of events (`readers`), a
-//!   waiting caller (`replies`, `callers`), a user (`users`) or a part that runs beside the driver (`layers`).
-//!   `errands` has those whose result goes back to the member.
+//! - **Out:** [`Driver::carry_out`] takes each output to its destination. `outputs` serves the mesh (with `bulk`), the
+//!   streams of events (`readers`) and waiting callers (`replies`). `files` serves the shared files, and `app` the
+//!   `users` and the parts that run beside the driver (`layers`). The disk is in `crate::storage`.
 //! - **Questions:** `status` describes the member, and `lookups` and `unconfirmed` read the history.
 //! - **Health:** `monitor` samples the links and logs warnings. `findings`, `examination` and `audit` find the
 //!   problems that `folkmoot doctor` reports.
 
+mod app;
 mod audit;
 mod backpressure;
 mod bulk;
-mod callers;
 mod calls;
-mod errands;
 mod examination;
+mod files;
 mod findings;
 mod inputs;
 mod layers;
@@ -57,15 +57,14 @@ use std::time::{Duration, Instant};
 use futures::FutureExt;
 use futures::channel::oneshot;
 use futures::future::join;
-use group::service::{Duty, Machine, Obstacle};
+use group::service::{Machine, Obstacle};
 use group::{ByeReason, Event, Now, Report};
-use member::{Member, Output};
+use member::{DiskAction, Member, Membership, Output};
 use store::Continuation;
 use transport::runtime;
 
 pub(crate) use self::audit::StateAudit;
 use self::backpressure::Pressure;
-pub(crate) use self::callers::{Caller, Kind};
 pub(crate) use self::calls::{Call, Context, Handle};
 pub(crate) use self::examination::{Examination, FreeSpace};
 pub(crate) use self::inputs::Inputs;
@@ -308,7 +307,7 @@ impl Driver {
                 self.answer_in_order(msg.reply, sent);
             }
             UserCommand::Rename { user, name, reply } => {
-                let request = replies.add(Caller::Renamed(reply));
+                let request = replies.add(reply);
                 member.rename(request, user, name, now);
             }
             UserCommand::Members(caller) => self.answer_in_order(caller, self.member.group().members()),
@@ -458,36 +457,48 @@ impl Driver {
         let now = now();
         self.outputs.update_cast_receivers(self.member.group());
         while let Some(output) = self.member.poll_output(now) {
-            // A start that has failed must not succeed in the same turn.
-            if self.exit.is_some() && matches!(output, Output::Group(group::Output::Admitted(_))) {
-                continue;
-            }
-            if let Some(output) = self.outputs.carry_out(output) {
-                self.carry_out_own(output, now);
+            match output {
+                Output::Net(action) => self.outputs.carry_out_net(action),
+                Output::Disk(action) => self.carry_out_disk(action, now),
+                Output::File(action) => {
+                    let Self { member, inputs, outputs, handlers, monitor, .. } = self;
+                    files::carry_out(action, Context { member, outputs, handlers, monitor, now }, inputs);
+                }
+                Output::App(action) => {
+                    let Self { member, inputs, outputs, handlers, monitor, .. } = self;
+                    app::carry_out(action, Context { member, outputs, handlers, monitor, now }, inputs);
+                }
+                Output::News(news) => self.outputs.tell_news(news),
+                Output::Update(update) => self.outputs.tell_update(update),
+                Output::Answer(request, answer) => self.outputs.answer(request, answer),
+                Output::Membership(change) => self.handle_membership(change),
+                Output::Observation(_) => {}
             }
         }
         self.outputs.flush(&self.member);
     }
 
-    /// Carries out an output that leads to another input, or ends the loop.
-    fn carry_out_own(&mut self, output: Output, now: Now) {
-        let group = self.member.group_mut();
-        match output {
-            Output::ExtendGuards(until) => {
-                // If the guards of the lease lapsed before this extension, the application may have seen that and
-                // stopped its work. They must not come back to life, so the member gives up the lease for a new one.
-                let is_in_time = self.outputs.layers.guards.extend(until);
-                if !is_in_time {
-                    group.forfeit_lease(now);
-                }
-            }
-            // `Storage` takes this output if there is a disk. Without one, there is nothing to wait for.
-            Output::Duty(Duty::Store(_) | Duty::StoreOrigin(_)) => group.handle_stored(now),
-            Output::Group(group::Output::Refused(reason)) => {
+    fn carry_out_disk(&mut self, action: DiskAction, now: Now) {
+        if let Some(storage) = &mut self.outputs.storage {
+            storage.carry_out(action);
+        } else if matches!(action, DiskAction::StoreCharter(_) | DiskAction::StoreOrigin(_)) {
+            // The group asks for these two even without a disk, and then there is nothing to wait for.
+            self.member.group_mut().handle_stored(now);
+        }
+    }
+
+    /// Answers the caller of the start, or ends the loop.
+    fn handle_membership(&mut self, change: Membership) {
+        let group = self.member.group();
+        match change {
+            // A start that has failed must not succeed in the same turn.
+            Membership::Admitted(_) if self.exit.is_some() => {}
+            Membership::Admitted(members) => self.outputs.replies.handle_start(Ok(members)),
+            Membership::Refused(reason) => {
                 let failure = StartError::NameRefused { name: self.config.name.clone(), reason };
                 self.exit(ByeReason::Left, Some(failure));
             }
-            Output::Group(group::Output::NotJoined(attempts)) => {
+            Membership::NotJoined(attempts) => {
                 let not_joined = StartError::not_joined(self.config.join_timeout, attempts, group.me().id);
                 // If the group knows what stood in the way, that says more than the list of attempts.
                 let failure = match (group.obstacle(), self.config.data_dir.clone()) {
@@ -498,7 +509,7 @@ impl Driver {
                 self.exit(ByeReason::Left, Some(failure));
             }
             // The group replicates locks where this member has a program's state machine, or the other way round.
-            Output::OtherMachine(theirs) => {
+            Membership::OtherMachine(theirs) => {
                 let failure = if theirs == Machine::Keyspace { StartError::HasLocks } else { StartError::HasProgram };
                 if self.outputs.replies.is_starting() {
                     self.exit(ByeReason::Left, Some(failure));
@@ -508,12 +519,8 @@ impl Driver {
                     self.exit(ByeReason::Fault, None);
                 }
             }
-            Output::Group(group::Output::Expelled) => self.exit(ByeReason::Removed, Some(StartError::Removed)),
-            Output::Group(group::Output::Depart) => self.exit(ByeReason::Left, None),
-            errand => {
-                let Self { member, inputs, outputs, handlers, monitor, .. } = self;
-                errands::run(errand, Context { member, outputs, handlers, monitor, now }, inputs);
-            }
+            Membership::Expelled => self.exit(ByeReason::Removed, Some(StartError::Removed)),
+            Membership::Departed => self.exit(ByeReason::Left, None),
         }
     }
 

@@ -1,8 +1,7 @@
-//! Takes each output of the member to its destination: the disk, the network, the application or a waiting caller.
+//! Holds the destinations of the member's outputs, and serves three of them: the network, readers and callers.
 //!
-//! The member does no I/O. When Ana says something, it only emits "send this to Ben" and "show this event".
-//! [`Outputs::carry_out`] offers each output to the disk, then to the `layers` that run beside the driver, and handles
-//! most others itself. What remains goes back to the driver.
+//! The member does no I/O. When Ana says something, it only emits "send this to Ben" and "show this event". The driver
+//! gives the first to [`Outputs::carry_out_net`], and the second to [`Outputs::tell_news`].
 //!
 //! Messages, events and the answers to `say` are gathered first, and [`Outputs::flush`] passes them on together, which
 //! saves writes and wake-ups. Events are flushed before most requests are answered. So when Ana's call to rename
@@ -17,14 +16,12 @@ use std::time::Duration;
 
 use chat::{KeptState, Update};
 use futures::future::select;
-use group::service::Duty;
-use group::{Group, Outgoing, Report};
-use member::{Member, Output};
+use group::{Group, News, Outgoing, Report};
+use member::{Answer, Member, NetAction, RequestNumber};
 use overlay::{Class, Farewell, PeerId};
 use transport::{Batch, Mesh};
 
 use super::bulk::Bulk;
-use super::callers::{Caller, answer};
 use super::layers::Layers;
 use super::readers::Readers;
 use super::replies::Replies;
@@ -104,93 +101,32 @@ impl Outputs {
         self.casts.set_partners(self.cast_receivers.clone());
     }
 
-    /// Carries out an output, or returns it if it is for the driver itself.
-    pub(super) fn carry_out(&mut self, output: Output) -> Option<Output> {
-        let output = match &mut self.storage {
-            Some(storage) => storage.carry_out(output)?,
-            None => output,
-        };
-        match self.layers.carry_out(output)? {
-            Output::Group(output) => return self.carry_out_for_group(output).map(Output::Group),
-            Output::Duty(Duty::Refuse(peers)) => self.mesh.set_foreign(peers),
-            Output::Duty(Duty::Disconnect(peer)) => self.mesh.disconnect(peer),
-            Output::Duty(Duty::Require(level)) => self.mesh.require_version(level.protocol_version()),
-
-            Output::Update(update) => self.tell(update),
-
-            // These answer the request with the number `id`.
-            Output::Placed(id, is_here) => answer!(self.caller(id), Placed, is_here),
-            Output::Claimed(id, verdict) => answer!(self.caller(id), Claimed, verdict),
-            // This answer, about locks, goes out without waiting for the earlier events.
-            Output::Answered(id, answer) => answer!(self.replies.take(id), Answered, answer),
-            Output::RerunJob(id) => answer!(self.caller(id), RerunJob, ()),
-            Output::RunEnded(id) => answer!(self.caller(id), RunEnded, ()),
-            Output::Edited(id, outcome) => answer!(self.caller(id), Edited, outcome),
-            Output::AlertAnswered(id, answer) => answer!(self.caller(id), AlertAnswered, answer),
-            Output::VotersChanged(id, verdict) => answer!(self.caller(id), VotersChanged, verdict),
-            Output::GivenUp(id, verdict) => answer!(self.caller(id), GivenUp, verdict),
-            Output::TakenOver(id, verdict) => answer!(self.caller(id), TakenOver, verdict),
-            Output::ClocksCompared(id, offsets) => answer!(self.caller(id), ClocksCompared, offsets),
-            Output::Settled(id, settlement) => answer!(self.caller(id), Settled, settlement),
-            Output::MessageSettled(id, outcome) => answer!(self.caller(id), MessageSettled, outcome),
-            Output::CaughtUp(id, index) => answer!(self.caller(id), CaughtUp, index),
-            Output::FilesCounted(id, count) => answer!(self.caller(id), FilesCounted, count),
-            Output::FilesSearched(id, found) => answer!(self.caller(id), FilesSearched, found),
-            Output::Readiness(id, verdict) => answer!(self.caller(id), Readiness, verdict),
-            Output::HostsAnswered(id, answers) => answer!(self.caller(id), HostsAnswered, answers),
-            Output::LeadExplained(id, why) => answer!(self.caller(id), LeadExplained, why),
-            Output::Runs(id, list) => answer!(self.caller(id), Runs, list),
-            Output::Upgraded(id, verdict) => answer!(self.caller(id), Upgraded, verdict),
-            Output::HandedOver(id, verdict) => answer!(self.caller(id), HandedOver, verdict),
-            Output::GuestRemoved(id, receipt, files) => answer!(self.caller(id), GuestRemoved, (receipt, files)),
-
-            Output::Replicating(upload, bytes) => self.replies.handle_replicating(upload, bytes),
-            Output::Replicated(upload, copies) => self.replies.handle_replicated(upload, copies),
-            Output::TakeoverBegun | Output::HealingBegun => {}
-            other => return Some(other),
+    /// Carries out an action on the links to other members.
+    pub(super) fn carry_out_net(&mut self, action: NetAction) {
+        let shared = &self.layers.shared;
+        match action {
+            NetAction::Send(to, message) => self.send(to, &message),
+            NetAction::SendEnvelope { to, tag, content } => shared.exchange.send(&to, tag, &[&content]),
+            NetAction::TakeEnvelope { from, tag, content } => shared.exchange.handle_envelope(from, tag, content),
+            NetAction::Contact(peer) => shared.exchange.handle_peer(peer, true),
+            NetAction::Lost(peer) => shared.exchange.handle_peer(peer, false),
+            NetAction::Dial { peer, address, eager } => self.mesh.add_member(peer, address, eager),
+            NetAction::Seek(peer, address) => self.mesh.remember(peer, address),
+            NetAction::Bar(peers) => self.mesh.set_barred(peers),
+            NetAction::Refuse(peers) => self.mesh.set_foreign(peers),
+            NetAction::Disconnect(peer) => self.mesh.disconnect(peer),
+            NetAction::Require(level) => self.mesh.require_version(level.protocol_version()),
         }
-        None
     }
 
-    /// Carries out an output of the group, which is the layer of membership, election and log, or returns it.
-    fn carry_out_for_group(&mut self, output: group::Output) -> Option<group::Output> {
-        use group::Output;
-        match output {
-            Output::Send(to, message) => self.send(to, &message),
-            Output::Dial { peer, address, eager } => self.mesh.add_member(peer, address, eager),
-            Output::Seek(peer, address) => self.mesh.remember(peer, address),
-            Output::Bar(peers) => self.mesh.set_barred(peers.into_iter().collect()),
-            Output::News(news) => {
-                self.replies.handle_entries(news.entries());
-                self.readers.push(news);
-            }
-            Output::Admitted(members) => self.replies.handle_start(Ok(members)),
-            Output::Delivered(message, delivered) => {
-                // The caller first hears what happened before the answer.
-                self.readers.flush();
-                self.replies.handle_delivered(message, delivered);
-            }
-            Output::Members(id, answer) => answer!(self.caller(id), Members, answer),
-            Output::Calculated(id, answer) => answer!(self.caller(id), Calculated, answer),
-            Output::Requested(id, answer) => answer!(self.caller(id), Requested, answer),
-            Output::Removed(id, answer) => answer!(self.caller(id), Removed, answer),
-            Output::Allowed(id, answer) => answer!(self.caller(id), Allowed, answer),
-            Output::Proposed(id, answer) => answer!(self.caller(id), Proposed, answer),
-            Output::Voted(id, answer) => answer!(self.caller(id), Voted, answer),
-            Output::Renamed(id, answer) => answer!(self.caller(id), Renamed, answer),
-            Output::User(id, outcome) => self.users.handle_admission(id, outcome),
-            Output::Direct(direct) => {
-                // The user first hears what happened before this private message.
-                self.readers.flush();
-                self.users.deliver(direct);
-            }
-            other => return Some(other),
-        }
-        None
+    /// Passes events on to the readers, and answers the callers whose entries they confirm.
+    pub(super) fn tell_news(&mut self, news: News) {
+        self.replies.handle_entries(news.entries());
+        self.readers.push(news);
     }
 
     /// Passes an update on to the readers.
-    fn tell(&mut self, update: Update) {
+    pub(super) fn tell_update(&mut self, update: Update) {
         // The final outcome of a private message becomes an event only if no caller has got it as an answer.
         if let Update::Kept(kept) = &update {
             let has_told_caller = self.replies.handle_attempt(kept);
@@ -201,10 +137,13 @@ impl Outputs {
         self.readers.push(update);
     }
 
-    /// Ends a request and returns its caller, after delivering the events that came before the answer.
-    fn caller(&mut self, request: u64) -> Option<Caller> {
-        self.readers.flush();
-        self.replies.take(request)
+    /// Answers the caller of a request, after delivering the events that came before the answer.
+    pub(super) fn answer(&mut self, request: RequestNumber, answer: Answer) {
+        // An answer about locks goes out without waiting for the earlier events.
+        if !matches!(answer, Answer::Keyspace(_)) {
+            self.readers.flush();
+        }
+        self.replies.handle_answer(request, answer);
     }
 
     /// Encodes a message for other members, and sends it at once if it is urgent. Any other waits for `send_bulk`.

@@ -14,8 +14,8 @@ use chat::Kept;
 use futures::channel::oneshot;
 use group::{AppendError, Delivery, Entry, Member, SayError};
 use history::{Fate, Index, MessageId};
+use member::{Answer, RequestNumber};
 
-use super::callers::{Caller, Kind};
 use crate::messaging::commands::Submit;
 use crate::settings::error::StartError;
 
@@ -54,7 +54,7 @@ pub(crate) struct Replies {
     /// The answers about chat messages. They wait for `flush`, so that all callers of one turn wake up together.
     sent: Vec<Sent>,
     /// The caller of each open request, by the request's number.
-    requests: BTreeMap<u64, Caller>,
+    requests: BTreeMap<RequestNumber, oneshot::Sender<Answer>>,
     /// The number that the latest request has got.
     last_request: u64,
     /// The callers that wait to hear whether a private message was delivered.
@@ -98,19 +98,10 @@ impl Replies {
     }
 
     /// Notes the caller of a new request. Returns the request's number, which its answer will have.
-    pub(crate) fn add(&mut self, caller: Caller) -> u64 {
+    pub(crate) fn add(&mut self, caller: oneshot::Sender<Answer>) -> RequestNumber {
         let id = self.next_number();
         self.requests.insert(id, caller);
         id
-    }
-
-    /// Makes a request on behalf of the driver itself, and returns the channel for its answer. `start` gets the
-    /// request's number, and passes it to the member.
-    pub(super) fn ask<T>(&mut self, kind: Kind<T>, start: impl FnOnce(u64)) -> oneshot::Receiver<T> {
-        let (caller, answer) = oneshot::channel();
-        let request = self.add(kind(caller));
-        start(request);
-        answer
     }
 
     /// Returns a number that no other request has.
@@ -165,9 +156,11 @@ impl Replies {
         }
     }
 
-    /// Ends a request, and returns its caller if there is one.
-    pub(crate) fn take(&mut self, request: u64) -> Option<Caller> {
-        self.requests.remove(&request)
+    /// Ends a request, and answers its caller if there is one.
+    pub(super) fn handle_answer(&mut self, request: RequestNumber, answer: Answer) {
+        if let Some(caller) = self.requests.remove(&request) {
+            let _ = caller.send(answer);
+        }
     }
 
     /// Tells the caller of an upload how many bytes the other members have copied so far.

@@ -7,6 +7,7 @@ use chat::Annotation;
 use futures::channel::oneshot;
 use group::{Delivery, Ended, Member, MsgError, Name, Now, SayError, UserRefusal, text};
 use history::MessageId;
+use member::Answer;
 use overlay::PeerId;
 
 use crate::messaging::inbox::Inbox;
@@ -46,7 +47,7 @@ type Sent = Result<oneshot::Receiver<Delivery>, MsgError>;
 pub(crate) enum UserCommand {
     Add { id: PeerId, name: Name, inbox: Inbox, reply: oneshot::Sender<Result<Name, UserRefusal>> },
     Msg(Msg),
-    Rename { user: PeerId, name: Name, reply: oneshot::Sender<Result<(), UserRefusal>> },
+    Rename { user: PeerId, name: Name, reply: oneshot::Sender<Answer> },
     Members(oneshot::Sender<Vec<Member>>),
 }
 

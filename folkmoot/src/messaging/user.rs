@@ -10,8 +10,10 @@ use futures::channel::oneshot;
 use futures::task::AtomicWaker;
 use group::{Delivery, Ended, Member, MsgError, Name, SayError, UserRefusal};
 use history::MessageId;
+use member::Answer;
 use overlay::{PeerId, Unreachable};
 
+use crate::answer::wrong_answer;
 use crate::messaging::commands::{Msg, Submit, UserCommand};
 use crate::messaging::inbox::{Inbox, PrivateLines};
 use crate::notice::{Notice, Notices};
@@ -157,7 +159,8 @@ impl User {
     pub async fn rename(&self, name: Name) -> Result<(), UserRefusal> {
         let (reply, renamed) = oneshot::channel();
         self.place.users.send(UserCommand::Rename { user: self.id(), name, reply }).await?;
-        renamed.await.map_err(|_| Ended)?
+        let Answer::Renamed(outcome) = renamed.await.map_err(|_| Ended)? else { return Err(wrong_answer().into()) };
+        outcome
     }
 
     /// Returns the members in reach and their users, the oldest first, as far as this peer knows.

@@ -4,11 +4,12 @@ use futures::channel::oneshot;
 use group::service::{OldRun, Run, RunKey, RunName, RunState};
 use group::{Ended, Now};
 use history::MessageId;
-use member::{ClaimError, Member, RunDetails, RunList, Verdict, confirm_timeout};
+use member::{Answer, ClaimError, Member, RunDetails, RunList, Verdict, confirm_timeout};
 use transport::runtime;
 
 use super::Node;
-use crate::driver::{Caller, Context};
+use crate::answer::wrong_answer;
+use crate::driver::Context;
 use crate::notice::Notice;
 
 /// The outcome of [`Node::claim`].
@@ -70,8 +71,8 @@ impl Node {
     ///
     /// The group has no fixed voters, or the member has left.
     pub async fn runs(&self) -> Result<RunList, ClaimError> {
-        let listed: Result<RunList, ClaimError> =
-            self.ask(|cx, reply| cx.member.list_runs(cx.outputs.replies.add(Caller::Runs(reply)), cx.now)).await?;
+        let asked = self.ask_member(|member, request, now| member.list_runs(request, now));
+        let Answer::Runs(listed) = asked.await? else { return Err(wrong_answer().into()) };
         let mut list = listed?;
         // A snapshot below level 3 has no texts, so after a restart they are only in the stored log.
         let runs = list.runs.clone();
@@ -89,15 +90,16 @@ impl Node {
         begin: impl FnOnce(&mut Member, u64, Now) + Send + 'static,
     ) -> Result<Claim, ClaimError> {
         let node = self.clone();
-        let (reply, verdict) = oneshot::channel::<Result<Verdict, ClaimError>>();
+        let (reply, answer) = oneshot::channel();
         let claimed = self.call(move |cx| {
-            let claim = cx.outputs.replies.add(Caller::Claimed(reply));
+            let claim = cx.outputs.replies.add(reply);
             begin(cx.member, claim, cx.now);
             // Dropped before it has begun, the turn withdraws the claim.
             Turn { node, claim: Some(claim), id: None, progress: Progress::Untold }
         });
         let mut turn = claimed.await?;
-        match verdict.await.map_err(|_| Ended)?? {
+        let Answer::Claimed(verdict) = answer.await.map_err(|_| Ended)? else { return Err(wrong_answer().into()) };
+        match verdict? {
             Verdict::Taken(run) => return Ok(Claim::Taken(run)),
             Verdict::TakenLongAgo(run) => return Ok(Claim::TakenLongAgo(run)),
             Verdict::Won(id) => turn.id = Some(id),
@@ -113,13 +115,13 @@ impl Node {
 
     /// Gives the member the end of a run with the number of a request. Returns true if that is confirmed in time.
     pub(super) async fn confirm_end(&self, end: impl FnOnce(&mut Member, u64) + Send + 'static) -> bool {
-        let (reply, confirmed) = oneshot::channel::<()>();
+        let (reply, confirmed) = oneshot::channel();
         let begin = move |cx: Context<'_>| {
-            end(cx.member, cx.outputs.replies.add(Caller::RunEnded(reply)));
+            end(cx.member, cx.outputs.replies.add(reply));
             confirm_timeout(cx.member.group())
         };
         let Ok(limit) = self.call(begin).await else { return false };
-        runtime::timeout(limit, confirmed).await == Some(Ok(()))
+        matches!(runtime::timeout(limit, confirmed).await, Some(Ok(Answer::RunEnded)))
     }
 }
 

@@ -7,9 +7,10 @@ use group::{
     text,
 };
 use history::MessageId;
+use member::Answer;
 
 use super::Node;
-use crate::driver::Caller;
+use crate::answer::wrong_answer;
 use crate::services::handlers::{Handler, Job, RequestId, Requests};
 
 impl Node {
@@ -50,9 +51,11 @@ impl Node {
     /// The expression is invalid or has no finite value, no leader answered within 5 s, or this member has left.
     pub async fn calc(&self, expression: &str) -> Result<f64, CalcError> {
         let expression = expression.to_owned();
-        self.ask_group(Caller::Calculated, move |group, id, now| group.calc(id, expression, now))
-            .await
-            .map_err(LeaderError::from)?
+        let asked = self.ask_group(move |group, id, now| group.calc(id, expression, now));
+        let Answer::Calculated(value) = asked.await.map_err(LeaderError::from)? else {
+            return Err(LeaderError::from(wrong_answer()).into());
+        };
+        value
     }
 
     /// Serves programs' own requests of a name while this member leads with a quorum. Every member that may lead should
@@ -136,9 +139,11 @@ impl Node {
             return Err(RequestError::TooLong(bytes.len()));
         }
         let name = name.to_owned();
-        self.ask_group(Caller::Requested, move |group, id, now| group.request(id, name, bytes, now))
-            .await
-            .map_err(LeaderError::from)?
+        let asked = self.ask_group(move |group, id, now| group.request(id, name, bytes, now));
+        let Answer::Requested(reply) = asked.await.map_err(LeaderError::from)? else {
+            return Err(LeaderError::from(wrong_answer()).into());
+        };
+        reply
     }
 
     /// Puts a proposal to all members. Resolves to its id when it is confirmed. Every member gets an
@@ -154,7 +159,9 @@ impl Node {
         }
         text::check(text)?;
         let text = text.to_owned();
-        self.ask_group(Caller::Proposed, move |group, id, now| group.propose(id, text, now)).await?
+        let asked = self.ask_group(move |group, id, now| group.propose(id, text, now));
+        let Answer::Proposed(id) = asked.await? else { return Err(wrong_answer().into()) };
+        id
     }
 
     /// Consents to a proposal, or rejects it. Resolves to the state of the proposal when the vote is confirmed. A vote
@@ -165,7 +172,9 @@ impl Node {
     /// There is no such proposal, this member has no vote on it, or it has left. It is also an error if there is no
     /// quorum for 5 s. The vote still counts if there is one while the proposal is open.
     pub async fn vote(&self, proposal: MessageId, consent: bool) -> Result<ProposalState, VoteError> {
-        self.ask_group(Caller::Voted, move |group, id, now| group.vote(id, proposal, consent, now)).await?
+        let asked = self.ask_group(move |group, id, now| group.vote(id, proposal, consent, now));
+        let Answer::Voted(state) = asked.await? else { return Err(wrong_answer().into()) };
+        state
     }
 
     /// Returns the open proposals, and the last hundred decided ones, in the order of their numbers.

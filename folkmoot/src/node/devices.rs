@@ -3,11 +3,11 @@
 use chat::Person;
 use group::Ended;
 use history::MessageId;
-use member::CallId;
 use member::personal::{Changes, Device, Report};
+use member::{Answer, CallId};
 
 use super::Node;
-use crate::driver::Caller;
+use crate::answer::wrong_answer;
 use crate::notice::{Notice, Notices};
 
 /// A guest's device, which counts as connected until this is dropped.
@@ -52,7 +52,9 @@ impl Devices<'_> {
 
     /// Returns true if a sharing device that connects here must take its guest.
     pub async fn place_guest(self, person: Person) -> Result<bool, Ended> {
-        self.node.ask_member(Caller::Placed, move |member, request, now| member.place_guest(request, person, now)).await
+        let asked = self.node.ask_member(move |member, request, now| member.place_guest(request, person, now));
+        let Answer::Placed { is_here } = asked.await? else { return Err(wrong_answer()) };
+        Ok(is_here)
     }
 
     /// Returns the changes of a guest's record after each of some versions, all as of one moment.

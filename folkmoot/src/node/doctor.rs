@@ -4,11 +4,13 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use group::{Ended, Name};
+use member::Answer;
 use member::reports::{HostAnswer, PassedOver};
 use transport::runtime;
 
 use super::Node;
-use crate::driver::{Caller, Examination, StateAudit};
+use crate::answer::wrong_answer;
+use crate::driver::{Examination, StateAudit};
 use crate::status::cluster::Diagnosis;
 use crate::status::finding::Finding;
 use crate::status::{coverage, disks, files, foreigners, laptops, overview, setup};
@@ -45,9 +47,9 @@ impl Node {
 
     /// Returns this member's name, and every host's answer including its own.
     async fn ask_hosts(&self) -> Result<(Name, BTreeMap<Name, HostAnswer>), Ended> {
-        let others =
-            self.ask_member(Caller::HostsAnswered, |member, request, now| member.reports().ask_hosts(request, now));
-        let (mut answers, examination) = futures::try_join!(others, self.examine())?;
+        let others = self.ask_member(|member, request, now| member.reports().ask_hosts(request, now));
+        let (others, examination) = futures::try_join!(others, self.examine())?;
+        let Answer::HostsAnswered(mut answers) = others else { return Err(wrong_answer()) };
         self.call(move |cx| {
             let me = cx.member.group().name().clone();
             answers
@@ -113,11 +115,10 @@ impl Doctor<'_> {
 
     /// Adds what the other members find on their own hosts.
     pub async fn diagnose_cluster(self) -> Result<Diagnosis, Ended> {
-        let clocks = self
-            .node
-            .ask_member(Caller::ClocksCompared, |member, request, now| member.reports().compare_clocks(request, now));
-        let (mut findings, (me, answers), offsets) =
+        let clocks = self.node.ask_member(|member, request, now| member.reports().compare_clocks(request, now));
+        let (mut findings, (me, answers), clocks) =
             futures::try_join!(self.node.diagnose(), self.node.ask_hosts(), clocks)?;
+        let Answer::ClocksCompared(offsets) = clocks else { return Err(wrong_answer()) };
         findings.extend(setup::clocks(&offsets));
         let needs = self.node.call(|cx| coverage::Needs::of(cx.member)).await?;
         findings.extend(coverage::diagnose(&answers, needs));
@@ -139,13 +140,15 @@ impl Doctor<'_> {
 
     /// Waits a moment until this member has all that is confirmed anywhere. Returns the index that a quorum vouched for.
     pub async fn catch_up(self) -> Result<Option<u64>, Ended> {
-        self.node.ask_member(Caller::CaughtUp, |member, request, now| member.reports().catch_up(request, now)).await
+        let asked = self.node.ask_member(|member, request, now| member.reports().catch_up(request, now));
+        let Answer::CaughtUp(index) = asked.await? else { return Err(wrong_answer()) };
+        Ok(index)
     }
 
     /// Returns why the highest-ranked member in reach does not lead, if another does.
     pub async fn passed_over(self) -> Result<Option<PassedOver>, Ended> {
-        self.node
-            .ask_member(Caller::LeadExplained, |member, request, now| member.reports().explain_lead(request, now))
-            .await
+        let asked = self.node.ask_member(|member, request, now| member.reports().explain_lead(request, now));
+        let Answer::LeadExplained(why) = asked.await? else { return Err(wrong_answer()) };
+        Ok(why)
     }
 }

@@ -3,11 +3,12 @@
 use chat::{DiskError, Receipt};
 use group::Ended;
 use history::MessageId;
+use member::Answer;
 use member::reports::{NotStored, Settlement, Storage};
 use thiserror::Error;
 
 use super::Node;
-use crate::driver::Caller;
+use crate::answer::wrong_answer;
 
 /// The reasons why a change under [`Node::durably`] has failed.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
@@ -49,23 +50,23 @@ impl Node {
     /// Waits until a message would survive the death of this member, or says why it would not.
     #[doc(hidden)]
     pub async fn settle_message(&self, message: MessageId) -> Result<Result<(), NotStored>, Ended> {
-        self.ask_member(Caller::MessageSettled, move |member, request, now| {
-            member.settle_message(request, message, now)
-        })
-        .await
+        let asked = self.ask_member(move |member, request, now| member.settle_message(request, message, now));
+        let Answer::MessageSettled(verdict) = asked.await? else { return Err(wrong_answer()) };
+        Ok(verdict)
     }
 
     /// Waits for changes to be stored, and a moment for them to spread.
     pub(super) async fn settle(&self, receipts: Vec<Receipt>) -> Result<Settlement, Ended> {
-        self.ask_member(Caller::Settled, |member, request, now| member.changes().settle(request, receipts, now)).await
+        let asked = self.ask_member(|member, request, now| member.changes().settle(request, receipts, now));
+        let Answer::Settled(settlement) = asked.await? else { return Err(wrong_answer()) };
+        Ok(settlement)
     }
 
     /// Waits until this member's own disk has its records so far, or has failed.
     pub(super) async fn settle_locally(&self) -> Result<Storage, Ended> {
-        Ok(self
-            .ask_member(Caller::Settled, |member, request, now| member.changes().settle_locally(request, now))
-            .await?
-            .storage)
+        let asked = self.ask_member(|member, request, now| member.changes().settle_locally(request, now));
+        let Answer::Settled(settlement) = asked.await? else { return Err(wrong_answer()) };
+        Ok(settlement.storage)
     }
 
     /// Refuses to issue a token that no disk could store.

@@ -5,13 +5,13 @@ use std::time::Duration;
 use chat::{Alert, AlertError, Chat, DiskError, Hook, HookError, Receipt, RoomName, Token};
 use group::{Ended, HistoryError, Name, Now};
 use history::MessageId;
-use member::Member;
 use member::board::{Choice, OpenAlert, View};
+use member::{Answer, Member};
 use overlay::PeerId;
 use transport::runtime;
 
 use super::Node;
-use crate::driver::Caller;
+use crate::answer::wrong_answer;
 
 /// The longest wait for a complete list of alerts. The shell waits longer for its reply.
 const ALERTS_TIMEOUT: Duration = Duration::from_secs(4);
@@ -181,8 +181,8 @@ impl Hooks<'_> {
     ///
     /// See [`AlertError`]. It is safe to post the alert again.
     pub async fn post(self, alert: Alert) -> Result<(), AlertError> {
-        self.0
-            .ask_member(Caller::AlertAnswered, |member, request, now| member.deliver_alert(request, alert, now))
-            .await?
+        let asked = self.0.ask_member(|member, request, now| member.deliver_alert(request, alert, now));
+        let Answer::Alert(outcome) = asked.await? else { return Err(wrong_answer().into()) };
+        outcome
     }
 }

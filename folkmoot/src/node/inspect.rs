@@ -5,12 +5,14 @@ use chat::{Capacity, Topic};
 use group::fitness::Bottleneck;
 use group::service::Unready;
 use group::{Defects, Ended, Fence, Name};
+use member::Answer;
 use member::work::WorkStatus;
 use overlay::PeerId;
 use store::AuditReport;
 
 use super::Node;
-use crate::driver::{Caller, FreeSpace};
+use crate::answer::wrong_answer;
+use crate::driver::FreeSpace;
 use crate::status::Status;
 use crate::storage::Storage;
 
@@ -94,10 +96,9 @@ impl Node {
     ///
     /// This member has left.
     pub async fn unready(&self) -> Result<Option<Unready>, Ended> {
-        Ok(self
-            .ask_member(Caller::Readiness, |member, request, now| member.file_copies().check_readiness(request, now))
-            .await?
-            .err())
+        let asked = self.ask_member(|member, request, now| member.file_copies().check_readiness(request, now));
+        let Answer::Readiness(verdict) = asked.await? else { return Err(wrong_answer()) };
+        Ok(verdict.err())
     }
 
     /// Returns the fencing token if this member holds the leader's lease at this moment. No two members of one history

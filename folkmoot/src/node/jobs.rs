@@ -11,11 +11,12 @@ use futures::channel::oneshot;
 use group::Ended;
 use group::service::{FamilyName, FamilyRecord, OldRun, RunKey, RunName, Stoppability};
 use history::MessageId;
-use member::{ClaimError, RunDetails, confirm_timeout};
+use member::{Answer, ClaimError, RunDetails, confirm_timeout};
 use transport::runtime;
 
 use super::{Claim, Node, Turn};
-use crate::driver::{Caller, Context};
+use crate::answer::wrong_answer;
+use crate::driver::Context;
 use crate::services::leading::Leading;
 use crate::time::clock::now;
 
@@ -79,15 +80,15 @@ impl Jobs<'_> {
         claim: Option<MessageId>,
         reason: Option<String>,
     ) -> Result<bool, ClaimError> {
-        let (reply, confirmed) = oneshot::channel::<()>();
+        let (reply, confirmed) = oneshot::channel();
         let begin = move |cx: Context<'_>| {
             let replies = &mut cx.outputs.replies;
-            let request = if claim.is_some() { replies.add(Caller::RunEnded(reply)) } else { replies.next_number() };
+            let request = if claim.is_some() { replies.add(reply) } else { replies.next_number() };
             cx.member.miss_run(request, name, claim, reason.as_deref(), cx.now)?;
             Ok::<_, ClaimError>(confirm_timeout(cx.member.group()))
         };
         let limit = self.node.call(begin).await??;
-        Ok(runtime::timeout(limit, confirmed).await == Some(Ok(())))
+        Ok(matches!(runtime::timeout(limit, confirmed).await, Some(Ok(Answer::RunEnded))))
     }
 
     /// Returns a new turn for a run that has outlived this member's last process, unless it is unknown or has ended.
@@ -129,7 +130,9 @@ impl Jobs<'_> {
     /// Leaves this member without work, because its job has ended with success. Returns once a person names the member
     /// in a [step-down](Node::step_down), so that the job should run again.
     pub async fn finish_and_await_rerun(self) -> Result<(), Ended> {
-        self.node.ask_member(Caller::RerunJob, |member, request, _| member.finish_job(request)).await
+        let asked = self.node.ask_member(|member, request, _| member.finish_job(request));
+        let Answer::RerunJob = asked.await? else { return Err(wrong_answer()) };
+        Ok(())
     }
 
     /// Ends the lease of a guard that is still valid, so that the next one has a greater token.

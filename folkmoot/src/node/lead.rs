@@ -4,12 +4,13 @@ use std::collections::BTreeMap;
 
 use group::service::{Level, LevelObstacles, StepDownError, Tags, UpgradeError, VotersError};
 use group::{Ended, Leader};
+use member::Answer;
 use overlay::PeerId;
 
 use overlay::wording::OBSERVER;
 
 use super::Node;
-use crate::driver::Caller;
+use crate::answer::wrong_answer;
 use crate::services::leading::{Leading, Wait};
 
 const LOG_TARGET: &str = "node::node::lead";
@@ -72,8 +73,9 @@ impl Node {
     /// This member does not lead, there is no such successor or it must not work, or nobody took over.
     pub async fn step_down(&self, heir: Option<&str>) -> Result<Leader, StepDownError> {
         let heir = heir.map(str::to_owned);
-        self.ask_member(Caller::HandedOver, move |member, request, now| member.hand_over(request, heir.as_deref(), now))
-            .await?
+        let asked = self.ask_member(move |member, request, now| member.hand_over(request, heir.as_deref(), now));
+        let Answer::HandedOver(verdict) = asked.await? else { return Err(wrong_answer().into()) };
+        verdict
     }
 
     /// Returns the tags of this member and of those in reach, as far as they have any.
@@ -101,7 +103,9 @@ impl Node {
     ///
     /// See [`UpgradeError`].
     pub async fn upgrade_to(&self, goal: Level) -> Result<Level, UpgradeError> {
-        self.ask_member(Caller::Upgraded, move |member, request, now| member.upgrade_to(request, goal, now)).await?
+        let asked = self.ask_member(move |member, request, now| member.upgrade_to(request, goal, now));
+        let Answer::Upgraded(verdict) = asked.await? else { return Err(wrong_answer().into()) };
+        verdict
     }
 
     /// Returns what keeps the group below [`Level`] 4, or `None` once it is there. Until then, a text that is
@@ -124,8 +128,9 @@ impl Node {
     /// See [`VotersError`].
     pub async fn set_voters(&self, count: usize) -> Result<(), VotersError> {
         let count = count.try_into()?;
-        self.ask_member(Caller::VotersChanged, move |member, request, now| member.set_voters(request, count, now))
-            .await?
+        let asked = self.ask_member(move |member, request, now| member.set_voters(request, count, now));
+        let Answer::VotersChanged(verdict) = asked.await? else { return Err(wrong_answer().into()) };
+        verdict
     }
 
     /// Returns how many more members with a data directory must join before a [takeover](Self::takeover) is possible.

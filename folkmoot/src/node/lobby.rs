@@ -4,11 +4,12 @@ use std::sync::{Arc, PoisonError};
 
 use chat::{Full, Guests, Person, Token};
 use group::{Ended, Name, UserRefusal};
-use member::Removable;
+use member::{Answer, Removable};
 use overlay::PeerId;
 
 use super::Node;
-use crate::driver::{Caller, follow_secrets};
+use crate::answer::wrong_answer;
+use crate::driver::follow_secrets;
 use crate::messaging::inbox::PrivateLines;
 use crate::messaging::user::User;
 
@@ -75,12 +76,8 @@ impl Lobby<'_> {
     /// yet, and the number of retracted files.
     #[doc(hidden)]
     pub async fn remove_guest(self, guest: Person, with_files: bool) -> Result<(Vec<Name>, usize), Ended> {
-        let (receipt, files) = self
-            .0
-            .ask_member(Caller::GuestRemoved, move |member, request, now| {
-                member.remove_guest(request, guest, with_files, now)
-            })
-            .await?;
+        let asked = self.0.ask_member(move |member, request, now| member.remove_guest(request, guest, with_files, now));
+        let Answer::GuestRemoved { receipt, files } = asked.await? else { return Err(wrong_answer()) };
         Ok((self.0.settle(vec![receipt]).await?.unreached, files))
     }
 }

@@ -2,11 +2,11 @@
 
 use group::{Ended, Now};
 use keyspace::{Query, SessionId, Terms};
-use member::Member;
 use member::locks::{LockError, LockOptions, Request, Response};
+use member::{Answer, Member};
 
 use super::Node;
-use crate::driver::Caller;
+use crate::answer::wrong_answer;
 use crate::services::lock::{HeldLock, Lock, RevokedLock, Ticket};
 
 impl Node {
@@ -139,8 +139,8 @@ impl Sessions<'_> {
 
     /// Reads or changes the keys and sessions, and waits for the answer.
     pub async fn ask_keyspace(self, request: Request) -> Result<Response, LockError> {
-        self.node
-            .ask(|cx, reply| cx.member.ask_keyspace(cx.outputs.replies.add(Caller::Answered(reply)), request, cx.now))
-            .await?
+        let asked = self.node.ask_member(|member, number, now| member.ask_keyspace(number, request, now));
+        let Answer::Keyspace(response) = asked.await? else { return Err(wrong_answer().into()) };
+        response
     }
 }

@@ -10,11 +10,11 @@ use std::time::{Duration, Instant};
 use chat::FileId;
 use chat::file::Attachment;
 use group::Ended;
-use member::Whereabouts;
+use member::{Answer, Whereabouts};
 use overlay::PeerId;
 
 use super::Node;
-use crate::driver::Caller;
+use crate::answer::wrong_answer;
 use crate::time::clock;
 use crate::transfer::files::FileError;
 
@@ -130,11 +130,9 @@ impl LostFiles<'_> {
     }
 
     async fn search(self, files: Vec<FileId>) -> Result<Box<Whereabouts>, Ended> {
-        self.node
-            .ask_member(Caller::FilesSearched, move |member, request, now| {
-                member.file_copies().search(request, files, now)
-            })
-            .await
+        let asked = self.node.ask_member(move |member, request, now| member.file_copies().search(request, files, now));
+        let Answer::FilesSearched(found) = asked.await? else { return Err(wrong_answer()) };
+        Ok(found)
     }
 
     /// Describes those of some files that have not expired as far as this member can tell.

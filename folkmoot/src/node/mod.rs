@@ -40,6 +40,7 @@ use group::{
     MsgError, Name, Now, SayError, TakeoverError, UserRefusal, text,
 };
 use history::{Index, MessageId};
+use member::{Answer, RequestNumber};
 use overlay::{Address, PeerId};
 use transport::Mesh;
 
@@ -52,7 +53,8 @@ pub use self::lobby::Lobby;
 pub use self::rooms::Rooms;
 pub use self::speaker::{PostError, SentFile, Speaker};
 use crate::admission::access::Access;
-use crate::driver::{Call, Caller, Context, Kind, Shared};
+use crate::answer::wrong_answer;
+use crate::driver::{Call, Context, Shared};
 use crate::events::Events;
 use crate::messaging::cast::Casts;
 use crate::messaging::commands::{Msg, Submit, UserCommand, take_together};
@@ -332,7 +334,9 @@ impl Node {
     /// Somebody has the name already, no leader answered within 5 s, or this member has left.
     pub async fn rename(&self, name: Name) -> Result<(), UserRefusal> {
         let user = self.id();
-        self.ask_group(Caller::Renamed, move |group, id, now| group.rename(id, user, name, now)).await?
+        let asked = self.ask_group(move |group, id, now| group.rename(id, user, name, now));
+        let Answer::Renamed(outcome) = asked.await? else { return Err(wrong_answer().into()) };
+        outcome
     }
 
     /// Sends bytes to every reachable member, at most once. No member keeps them: this is for programs that want speed
@@ -356,7 +360,9 @@ impl Node {
     ///
     /// No leader answered within 5 s, or this member has left.
     pub async fn members(&self) -> Result<Members, LeaderError> {
-        self.ask_group(Caller::Members, move |group, id, now| group.request_members(id, now)).await?
+        let asked = self.ask_group(move |group, id, now| group.request_members(id, now));
+        let Answer::Members(members) = asked.await? else { return Err(wrong_answer().into()) };
+        members
     }
 
     /// Returns the leader, as far as this peer knows.
@@ -438,22 +444,20 @@ impl Node {
         unbox(self.ask(|cx, reply: oneshot::Sender<AnyResult>| drop(reply.send(Box::new(call(cx))))))
     }
 
-    /// Starts a numbered request and waits for the [`member::Output`] that has its answer. `kind` names that output.
-    fn ask_member<T: Send + 'static>(
+    /// Starts a numbered request and waits for its answer.
+    fn ask_member(
         &self,
-        kind: Kind<T>,
-        start: impl FnOnce(&mut member::Member, u64, Now) + Send + 'static,
-    ) -> impl Future<Output = Result<T, Ended>> {
-        self.ask(move |cx, reply| start(cx.member, cx.outputs.replies.add(kind(reply)), cx.now))
+        start: impl FnOnce(&mut member::Member, RequestNumber, Now) + Send + 'static,
+    ) -> impl Future<Output = Result<Answer, Ended>> {
+        self.ask(move |cx, reply| start(cx.member, cx.outputs.replies.add(reply), cx.now))
     }
 
     /// Does the same for a request that the group answers by itself.
-    fn ask_group<T: Send + 'static>(
+    fn ask_group(
         &self,
-        kind: Kind<T>,
-        start: impl FnOnce(&mut Group, u64, Now) + Send + 'static,
-    ) -> impl Future<Output = Result<T, Ended>> {
-        self.ask_member(kind, |member, request, now| start(member.group_mut(), request, now))
+        start: impl FnOnce(&mut Group, RequestNumber, Now) + Send + 'static,
+    ) -> impl Future<Output = Result<Answer, Ended>> {
+        self.ask_member(|member, request, now| start(member.group_mut(), request, now))
     }
 
     /// Runs a closure on the driver and waits for its reply, which may come later.

@@ -2,12 +2,14 @@
 
 use chat::{Account, AccountError, DiskError, KeepError, Person, Receipt, Token};
 use group::{Ended, Name};
+use member::Answer;
 use overlay::PeerId;
 use secure::SecretId;
 use serde::Serialize;
 
 use super::Node;
-use crate::driver::{Caller, follow_secrets};
+use crate::answer::wrong_answer;
+use crate::driver::follow_secrets;
 
 /// The accounts of a group, through one member: see [`Node::people`]. [`Guests`](crate::Guests) lists them.
 #[derive(Clone, Copy, Debug)]
@@ -129,12 +131,9 @@ impl People<'_> {
     pub async fn remove_as(self, moderator: Person, given: String) -> Result<(PeerId, Vec<Name>, usize), AccountError> {
         let id = self.0.call(move |cx| cx.member.removable_by(moderator, &given)).await??;
         let by = self.0.lobby().guests().moderator(moderator).cloned().ok_or(AccountError::NotModerator)?;
-        let (receipt, files) = self
-            .0
-            .ask_member(Caller::GuestRemoved, move |member, request, now| {
-                member.remove_guest_as(request, Person::of(id), by, now)
-            })
-            .await?;
+        let asked =
+            self.0.ask_member(move |member, request, now| member.remove_guest_as(request, Person::of(id), by, now));
+        let Answer::GuestRemoved { receipt, files } = asked.await? else { return Err(wrong_answer().into()) };
         Ok((id, self.0.settle(vec![receipt]).await?.stored()?, files))
     }
 

@@ -1,11 +1,11 @@
 //! Removing members from the group, and letting them back in.
 
 use group::{AllowError, Ended, LeaderError, Name, RemoveError};
-use member::Removable;
+use member::{Answer, Removable};
 use overlay::PeerId;
 
 use super::Node;
-use crate::driver::Caller;
+use crate::answer::wrong_answer;
 use crate::status::roll;
 
 impl Node {
@@ -19,9 +19,11 @@ impl Node {
     /// The leader refuses, no leader answered within 5 s, or this member has left. With fixed voters, the removal of a
     /// voter or a spare also fails unless the group has a quorum, and keeps it without that member.
     pub async fn remove(&self, name: Name) -> Result<PeerId, RemoveError> {
-        self.ask_group(Caller::Removed, move |group, id, now| group.remove(id, name, now))
-            .await
-            .map_err(LeaderError::from)?
+        let asked = self.ask_group(move |group, id, now| group.remove(id, name, now));
+        let Answer::Removed(removed) = asked.await.map_err(LeaderError::from)? else {
+            return Err(LeaderError::from(wrong_answer()).into());
+        };
+        removed
     }
 
     /// Lets a removed peer join again, or a laptop that the removal of another has shut out.
@@ -33,8 +35,11 @@ impl Node {
         // A laptop that a remover did not know has no ban, and lacks only its place on the roll.
         let is_known = self.call(move |cx| roll::known_members(cx.member).contains(&peer)).await;
         if !(is_known.map_err(LeaderError::from)? && self.mesh.is_off_roll(peer)) {
-            let asked = self.ask_group(Caller::Allowed, move |group, id, now| group.allow(id, peer, now));
-            asked.await.map_err(LeaderError::from)??;
+            let asked = self.ask_group(move |group, id, now| group.allow(id, peer, now));
+            let Answer::Allowed(outcome) = asked.await.map_err(LeaderError::from)? else {
+                return Err(LeaderError::from(wrong_answer()).into());
+            };
+            outcome?;
         }
         self.mesh.add_to_roll(peer);
         self.mesh.settle_roll().await;
@@ -99,7 +104,10 @@ impl Removals<'_> {
 
     /// Removes the member with this id, whoever has its name now.
     pub async fn remove_member(self, peer: PeerId, name: Name) -> Result<PeerId, RemoveError> {
-        let asked = self.node.ask_group(Caller::Removed, move |group, id, now| group.remove_peer(id, peer, name, now));
-        asked.await.map_err(LeaderError::from)?
+        let asked = self.node.ask_group(move |group, id, now| group.remove_peer(id, peer, name, now));
+        let Answer::Removed(removed) = asked.await.map_err(LeaderError::from)? else {
+            return Err(LeaderError::from(wrong_answer()).into());
+        };
+        removed
     }
 }

@@ -12,6 +12,7 @@ use chat::{
 use futures::channel::oneshot;
 use group::{Delivery, Ended, HistoryError, MsgError, Name, SayError, Timestamp, text};
 use history::MessageId;
+use member::Answer;
 use member::board::OpenAlert;
 use member::reports::Storage;
 use overlay::PeerId;
@@ -21,7 +22,8 @@ use transport::runtime;
 use super::Node;
 use super::archive::{Found, Hidden};
 use super::upload::{Offer, Stored};
-use crate::driver::{Caller, Context};
+use crate::answer::wrong_answer;
+use crate::driver::Context;
 use crate::messaging::commands::Submit;
 use crate::messaging::query::Post;
 use crate::messaging::user::User;
@@ -191,10 +193,13 @@ impl<'a> Speaker<'a> {
         };
         let author = self.id();
         let text = text.to_owned();
-        let edited = self.node.ask_member(Caller::Edited, move |member, request, now| {
+        let asked = self.node.ask_member(move |member, request, now| {
             member.edit(request, author, &post.line.message, &post.annotation, &text, now);
         });
-        match edited.await.map_err(SayError::from)?? {
+        let Answer::Edited(edited) = asked.await.map_err(SayError::from)? else {
+            return Err(SayError::from(wrong_answer()).into());
+        };
+        match edited? {
             (correction, Some(receipt)) => {
                 Ok((correction, self.node.settle(vec![receipt]).await.map_err(SayError::from)?.stored()?))
             }

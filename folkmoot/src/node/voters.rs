@@ -4,11 +4,12 @@
 //! that member, has the leader take over without its vote, and returns once messages are confirmed again.
 
 use group::{Awaited, AwaitedVoter, Ended, Name};
+use member::Answer;
 use member::takeovers::{GiveUpError, LostMember, NotLost, TakenOver};
 use overlay::PeerId;
 
 use super::Node;
-use crate::driver::Caller;
+use crate::answer::wrong_answer;
 
 /// The voters of a group, through one member.
 #[derive(Clone, Copy, Debug)]
@@ -70,11 +71,10 @@ impl Voters<'_> {
 
     /// Has the leader take over without the named voters, and waits a while for a quorum.
     pub async fn request_takeover(self, lost: Vec<String>) -> Result<Result<TakenOver, GiveUpError>, Ended> {
-        self.node
-            .ask_member(Caller::TakenOver, move |member, request, now| {
-                member.lost_voters().request_takeover(request, lost, now)
-            })
-            .await
+        let asked =
+            self.node.ask_member(move |member, request, now| member.lost_voters().request_takeover(request, lost, now));
+        let Answer::TakenOver(verdict) = asked.await? else { return Err(wrong_answer()) };
+        Ok(verdict)
     }
 
     /// Returns whom a name or an id means in `remove --lost`.
@@ -85,17 +85,17 @@ impl Voters<'_> {
 
     /// Removes an absent member, gives up its vote, and waits until messages are confirmed.
     pub async fn remove_lost(self, lost: LostMember) -> Result<Result<(), GiveUpError>, Ended> {
-        self.node
-            .ask_member(Caller::GivenUp, move |member, request, now| {
-                member.lost_voters().remove_lost(request, lost, now)
-            })
-            .await
+        let asked =
+            self.node.ask_member(move |member, request, now| member.lost_voters().remove_lost(request, lost, now));
+        let Answer::GivenUp(verdict) = asked.await? else { return Err(wrong_answer()) };
+        Ok(verdict)
     }
 
     /// Gives up votes without removing anybody, and waits until messages are confirmed.
     pub async fn give_up(self, voters: Vec<PeerId>) -> Result<Result<(), GiveUpError>, Ended> {
-        self.node
-            .ask_member(Caller::GivenUp, move |member, request, now| member.lost_voters().give_up(request, voters, now))
-            .await
+        let asked =
+            self.node.ask_member(move |member, request, now| member.lost_voters().give_up(request, voters, now));
+        let Answer::GivenUp(verdict) = asked.await? else { return Err(wrong_answer()) };
+        Ok(verdict)
     }
 }

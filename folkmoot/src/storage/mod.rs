@@ -17,11 +17,10 @@ use async_channel::Receiver;
 use election::Epoch;
 use futures::future::BoxFuture;
 use group::fitness::DiskSample;
-use group::service::{Duty, Level};
+use group::service::Level;
 use group::{Displaced, Group};
 use history::Op;
-use member::state::Task;
-use member::{Flush, Output};
+use member::{DiskAction, Flush};
 use overlay::{Incarnation, PeerId};
 use store::{AuditReport, Batch, Erasure, Event, Keep, OpenError, Opened, Shortage, Store, Syncs, Unusable};
 use transport::runtime;
@@ -100,10 +99,10 @@ impl Storage {
         Ok((storage, events, saved))
     }
 
-    /// Carries out an output of the member that is for the disk, and returns any other.
-    pub(crate) fn carry_out(&mut self, output: Output) -> Option<Output> {
-        match output {
-            Output::Group(group::Output::Write(write)) => {
+    /// Submits the write that the member asks for, or queues a job whose result goes back to it.
+    pub(crate) fn carry_out(&mut self, action: DiskAction) {
+        match action {
+            DiskAction::Write(write) => {
                 if self.pending.must_precede(&write) {
                     self.flush();
                 }
@@ -113,22 +112,22 @@ impl Storage {
                 self.unmarked = None;
                 self.submit(Batch::from(write));
             }
-            Output::Group(group::Output::Keep(messages)) => {
+            DiskAction::Keep(messages) => {
                 self.flush_at.get_or_insert_with(|| Instant::now() + FLUSH_AFTER);
                 self.pending.add(&messages);
             }
-            Output::Group(group::Output::Forget(session, numbers)) => self.pending.remove(session, numbers),
-            Output::Group(group::Output::Read(read)) => self.push(Job::ReadForPeer(read)),
-            Output::ReadLog(after) => self.push(Job::ReadLog(after)),
-            Output::ReadArchive(peer, wanted) => self.push(Job::ReadArchive(peer, wanted)),
-            Output::StoreArchive(page) => {
+            DiskAction::Forget(session, numbers) => self.pending.remove(session, numbers),
+            DiskAction::Read(read) => self.push(Job::ReadForPeer(read)),
+            DiskAction::ReadLog { after } => self.push(Job::ReadLog(after)),
+            DiskAction::ReadArchive(peer, wanted) => self.push(Job::ReadArchive(peer, wanted)),
+            DiskAction::StoreArchive(page) => {
                 self.submit(Batch { archive: Some(page), ..Batch::default() });
                 self.push(Job::AwaitArchive { submitted: Instant::now() });
             }
-            Output::ReadDisplaced(read) => self.push(Job::ReadDisplaced(read)),
-            Output::Duty(Duty::Store(charter)) => self.push(Job::SaveCharter(charter)),
-            Output::Duty(Duty::StoreOrigin(origin)) => self.push(Job::SaveOrigin(origin)),
-            Output::Duty(Duty::StoreWitness { record, is_urgent }) => {
+            DiskAction::ReadDisplaced(read) => self.push(Job::ReadDisplaced(read)),
+            DiskAction::StoreCharter(charter) => self.push(Job::SaveCharter(charter)),
+            DiskAction::StoreOrigin(origin) => self.push(Job::SaveOrigin(origin)),
+            DiskAction::StoreWitness { record, is_urgent } => {
                 self.store.upkeep().save_witness(record);
                 if is_urgent {
                     self.push(Job::Probe);
@@ -136,11 +135,11 @@ impl Storage {
                     self.flush_at.get_or_insert_with(|| Instant::now() + FLUSH_AFTER);
                 }
             }
-            Output::Duty(Duty::StoreObservers(observers)) => {
+            DiskAction::StoreObservers(observers) => {
                 self.store.upkeep().save_observers(observers);
                 self.flush_at.get_or_insert_with(|| Instant::now() + FLUSH_AFTER);
             }
-            Output::Duty(Duty::StoreUpgrade(record)) => {
+            DiskAction::StoreUpgrade(record) => {
                 let has_risen = Level::FOUR <= record.level;
                 self.store.upkeep().save_upgrade(record);
                 if has_risen {
@@ -149,36 +148,32 @@ impl Storage {
                     self.flush_at.get_or_insert_with(|| Instant::now() + FLUSH_AFTER);
                 }
             }
-            Output::Duty(Duty::Quarantine) => self.push(Job::Quarantine),
-            Output::Flush(barrier) => match barrier.flush() {
+            DiskAction::Quarantine => self.push(Job::Quarantine),
+            DiskAction::Flush(barrier) => match barrier.flush() {
                 Flush::WriteRecords => self.push(Job::WriteRecords(barrier)),
                 Flush::SyncMessages => {
                     let flushed = self.flush();
                     self.push(Job::SyncMessages { barrier, flushed });
                 }
             },
-            Output::ProbeDisk => self.push(Job::Probe),
-            Output::MeasureLog => self.push(Job::Measure(self.keep?)),
-            Output::State(Task::Read(index)) => self.push(Job::ReadForState(index)),
-            Output::State(Task::FindStart(index)) => self.push(Job::FindStart(index)),
-            Output::State(Task::Sync) => {
-                self.flush_at = Some(Instant::now());
-                self.push(Job::Sync);
+            DiskAction::Probe => self.push(Job::Probe),
+            DiskAction::MeasureLog => {
+                if let Some(keep) = self.keep {
+                    self.push(Job::Measure(keep));
+                }
             }
-            Output::Erase(eraser) => {
+            DiskAction::Erase(eraser) => {
                 // A confirmed message may still be in the stored pool, until its removal there is flushed.
                 let flushed = self.flush();
                 self.push(Job::Erase { erasure: Erasure::new(eraser), flushed });
             }
-            Output::Store(records) => {
+            DiskAction::Store(records) => {
                 let is_vital = records.iter().any(chat::Record::delays_exit);
                 drop(self.store.save_records(records));
                 self.submit(Batch::default());
                 self.vital_at = is_vital.then(Instant::now).or(self.vital_at);
             }
-            other => return Some(other),
         }
-        None
     }
 
     /// Submits the unconfirmed messages without the usual delay, and returns the time for a job that waits for them.
@@ -196,6 +191,10 @@ impl Storage {
 
     /// Queues a job. It starts at the end of the driver's turn at the earliest, after all outputs so far.
     pub(crate) fn push(&mut self, job: Job) {
+        // This sync must cover the mark of the confirmed index, which would otherwise be written only after a delay.
+        if matches!(job, Job::Sync) {
+            self.flush_at = Some(Instant::now());
+        }
         self.jobs.push_back((if job.follows_writes() { self.ticket } else { 0 }, job));
     }
 
@@ -390,7 +389,7 @@ mod tests {
         let id = MessageId { session: Session::new(Uuid::from_u128(7)), number: 0 };
         let line =
             Say { id, lamport: 1, after: None, heads: Vec::new(), body: Bytes::from_static(b"Hi"), author: None };
-        storage.carry_out(Output::Group(group::Output::Keep(line.into())));
+        storage.carry_out(DiskAction::Keep(line.into()));
         runtime::block_on(storage.close());
         let (_storage, _events, saved) = open();
         assert!(saved.restored.pool.iter().map(|say| say.id).eq([id]));

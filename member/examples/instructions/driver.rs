@@ -5,10 +5,9 @@ use std::time::{Duration, Instant};
 
 use group::extension::header;
 use group::fitness::DiskSample;
-use group::service::Duty;
 use group::{Event, Group, Now, Settings};
 use member::locks::{Request, Response};
-use member::{Member, Output, Setup};
+use member::{Answer, AppAction, DiskAction, FileAction, Member, NetAction, Output, Setup};
 use overlay::PeerId;
 
 use crate::inboxes::{Inboxes, Input};
@@ -130,27 +129,82 @@ impl Driver {
     fn carry_out(&mut self, inboxes: &mut Inboxes, now: Now) {
         while let Some(output) = self.member.poll_output(now) {
             match output {
-                Output::Group(group::Output::Send(to, message)) => {
-                    inboxes.send(self.id, &to, message.to_frame().expect("a small message fits a frame"));
-                }
-                Output::Send(to, tag, content) => inboxes.send(self.id, &to, [&header(tag)[..], &content].concat()),
-                Output::Group(group::Output::News(news)) => news.for_each(|event| self.note_event(&event)),
-                Output::Group(group::Output::Write(write)) => inboxes.push(self.index, Input::Written(write.ticket)),
-                Output::Duty(Duty::Store(_)) => inboxes.push(self.index, Input::CharterStored),
-                Output::ProbeDisk | Output::Duty(Duty::StoreWitness { is_urgent: true, .. }) => {
-                    inboxes.push(self.index, Input::Probed);
-                }
-                Output::Flush(barrier) => self.member.handle_flushed(barrier, true, now),
-                Output::ListFiles => self.member.handle_files(Vec::new()),
-                Output::Answered(_, answer) => {
-                    assert!(matches!(answer, Ok(Response::Written(true))), "a write has failed: {answer:?}");
+                Output::Net(action) => self.carry_out_net(action, inboxes),
+                Output::Disk(action) => self.carry_out_disk(action, inboxes, now),
+                Output::File(action) => self.carry_out_file(&action),
+                Output::App(action) => carry_out_app(&action),
+                Output::News(news) => news.for_each(|event| self.note_event(&event)),
+                Output::Answer(_, answer) => {
+                    let is_written = matches!(answer, Answer::Keyspace(Ok(Response::Written(true))));
+                    assert!(is_written, "a write has failed: {answer:?}");
                     self.tally.written += 1;
                 }
-                Output::Group(group::Output::Read(_)) | Output::State(_) => {
-                    panic!("a disk that keeps nothing cannot serve {output:?}");
-                }
-                _ => {}
+                Output::Update(_) | Output::Membership(_) | Output::Observation(_) => {}
             }
+        }
+    }
+
+    fn carry_out_net(&self, action: NetAction, inboxes: &mut Inboxes) {
+        match action {
+            NetAction::Send(to, message) => {
+                inboxes.send(self.id, &to, message.to_frame().expect("a small message fits a frame"));
+            }
+            NetAction::SendEnvelope { to, tag, content } => {
+                inboxes.send(self.id, &to, [&header(tag)[..], &content].concat());
+            }
+            // All members are linked from the start, and transfer nothing.
+            NetAction::TakeEnvelope { .. }
+            | NetAction::Contact(_)
+            | NetAction::Lost(_)
+            | NetAction::Dial { .. }
+            | NetAction::Seek(..)
+            | NetAction::Bar(_)
+            | NetAction::Refuse(_)
+            | NetAction::Disconnect(_)
+            | NetAction::Require(_) => {}
+        }
+    }
+
+    fn carry_out_disk(&mut self, action: DiskAction, inboxes: &mut Inboxes, now: Now) {
+        match action {
+            DiskAction::Write(write) => inboxes.push(self.index, Input::Written(write.ticket)),
+            DiskAction::StoreCharter(_) => inboxes.push(self.index, Input::CharterStored),
+            DiskAction::Probe | DiskAction::StoreWitness { is_urgent: true, .. } => {
+                inboxes.push(self.index, Input::Probed)
+            }
+            DiskAction::Flush(barrier) => self.member.handle_flushed(barrier, true, now),
+            DiskAction::Read(_) => panic!("a disk that keeps nothing cannot serve {action:?}"),
+            // No workload waits for these.
+            DiskAction::Keep(_)
+            | DiskAction::Forget(..)
+            | DiskAction::Store(_)
+            | DiskAction::StoreArchive(_)
+            | DiskAction::StoreOrigin(_)
+            | DiskAction::StoreWitness { is_urgent: false, .. }
+            | DiskAction::StoreObservers(_)
+            | DiskAction::StoreUpgrade(_)
+            | DiskAction::Erase(_)
+            | DiskAction::ReadDisplaced(_)
+            | DiskAction::ReadLog { .. }
+            | DiskAction::ReadArchive(..)
+            | DiskAction::MeasureLog
+            | DiskAction::Quarantine => {}
+        }
+    }
+
+    fn carry_out_file(&mut self, action: &FileAction) {
+        match action {
+            FileAction::List => self.member.handle_files(Vec::new()),
+            // No workload has files.
+            FileAction::Check(_)
+            | FileAction::FindLacking(..)
+            | FileAction::Describe(_)
+            | FileAction::Copy(..)
+            | FileAction::Pin(_)
+            | FileAction::Audit(_)
+            | FileAction::Delete(_)
+            | FileAction::WritePresence(_)
+            | FileAction::ReadPresence => {}
         }
     }
 
@@ -165,5 +219,33 @@ impl Driver {
             Event::Confirmed { .. } => self.tally.confirmed += 1,
             _ => {}
         }
+    }
+}
+
+fn carry_out_app(action: &AppAction) {
+    match action {
+        AppAction::State(task) => panic!("a disk that keeps nothing cannot serve {task:?}"),
+        // No workload has users, pagers, guards or checks.
+        AppAction::User(..)
+        | AppAction::Direct(_)
+        | AppAction::Delivery { .. }
+        | AppAction::Guests(_)
+        | AppAction::Rooms(_)
+        | AppAction::Replicating { .. }
+        | AppAction::Replicated { .. }
+        | AppAction::FindAuthor(..)
+        | AppAction::FindMessage(_)
+        | AppAction::Page(_)
+        | AppAction::CallsMissed
+        | AppAction::OwnCall(_)
+        | AppAction::Guard(_)
+        | AppAction::ExtendGuards(_)
+        | AppAction::Lock(..)
+        | AppAction::Execute(_)
+        | AppAction::Check(_)
+        | AppAction::ExamineHost
+        | AppAction::Submitted(..)
+        | AppAction::ReadIndex(..)
+        | AppAction::AuditState => {}
     }
 }

@@ -22,7 +22,7 @@ use overlay::PeerId;
 
 use crate::board::Table;
 use crate::durability::{Durability, Goal, Message, Ticket, Verdict};
-use crate::output::{Outbox, Output};
+use crate::output::{Answer, Observation, Outbox, Output};
 use crate::reports::NotStored;
 use crate::rpc::{Ended, Requester, Rpc};
 
@@ -239,7 +239,7 @@ impl Queued {
         };
         chat.place_alert(&mut alert, true);
         let message = posting::post(&alert, receiver, table, chat, group, now)?;
-        outbox.push_back(Output::AlertPosted(message, Box::new(alert)));
+        outbox.push_back(Output::Observation(Observation::AlertPosted(message, Box::new(alert))));
         Ok(message)
     }
 }
@@ -258,7 +258,7 @@ impl Received {
 impl Caller {
     fn answer(self, outcome: Result<(), AlertError>, outbox: &mut Outbox) {
         match self {
-            Self::Driver(request) => outbox.push_back(Output::AlertAnswered(request, outcome)),
+            Self::Driver(request) => outbox.push_back(Output::Answer(request, Answer::Alert(outcome))),
             Self::Peer(requester) => requester.answer(&outcome, outbox),
         }
     }

@@ -31,7 +31,7 @@ use self::message::{MAX_OFFERED_GAPS, Offer, Request};
 use self::serving::{Holdings, Server};
 use self::wanted::{Room, Wanted};
 use crate::holdback;
-use crate::output::{Outbox, Output};
+use crate::output::{DiskAction, Outbox, Output};
 use crate::retention::Limit;
 use crate::rpc::{Ended, Rpc};
 
@@ -246,7 +246,7 @@ impl Backfill {
                 page.withhold_retracted(chat);
                 if !page.indexes().is_empty() {
                     self.storing = Some(page.indexes());
-                    outbox.push_back(Output::StoreArchive(Box::new(page)));
+                    outbox.push_back(Output::Disk(DiskAction::StoreArchive(Box::new(page))));
                 }
             }
             _ => source.back_off(now.instant),

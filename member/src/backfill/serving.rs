@@ -13,7 +13,7 @@ use overlay::PeerId;
 
 use super::message::{MAX_OFFERED_GAPS, Offer, Request};
 use crate::holdback;
-use crate::output::{Outbox, Output};
+use crate::output::{DiskAction, Outbox, Output};
 use crate::rpc::Requester;
 
 /// What this member has to give.
@@ -64,7 +64,7 @@ impl Server {
             match wanted {
                 Some(wanted) if holdings.on_disk.is_some() => {
                     self.reading.insert(peer, (requester, request));
-                    outbox.push_back(Output::ReadArchive(peer, wanted));
+                    outbox.push_back(Output::Disk(DiskAction::ReadArchive(peer, wanted)));
                 }
                 Some(wanted) => holdings.answer(requester, &request, holdings.page_from_memory(wanted), outbox),
                 None => holdings.answer(requester, &request, None, outbox),

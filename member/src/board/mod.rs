@@ -90,13 +90,13 @@ impl Board {
             Some(stored) => stored,
             None => {
                 warn!("the stored list of alerts cannot be read, and is built again from the history");
-                outbox.push_back(Output::Store(stored::delete_all(records)));
+                outbox.push_back(Output::store(stored::delete_all(records)));
                 StoredBoard::default()
             }
         };
         let deletions = extra::restore_all(records, &mut rows);
         if !deletions.is_empty() {
-            outbox.push_back(Output::Store(deletions));
+            outbox.push_back(Output::store(deletions));
         }
 
         let reader = LogReader::new(checkpoint, disk.is_some());
@@ -139,7 +139,7 @@ impl Board {
         }
     }
 
-    /// Takes the disk's answer to [`Output::ReadLog`].
+    /// Takes the disk's answer to [`DiskAction::ReadLog`](crate::DiskAction::ReadLog).
     pub(crate) fn handle_stored(&mut self, stored: StoredLog, now: Instant) {
         self.reader.handle_stored(stored, now);
     }
@@ -300,7 +300,7 @@ impl Board {
         if !records.is_empty() || has_unsaved_gap || has_moved_far {
             self.saved_index = Some(index);
             records.push(stored::header_record(&self.reader.checkpoint, self.table.losses));
-            outbox.push_back(Output::Store(records));
+            outbox.push_back(Output::store(records));
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Reads every confirmed message of the log once and in order, for the board of alerts.
 //!
 //! The log keeps only its latest entries in memory. Older ones are on the disk, and the oldest may have been deleted.
-//! This code does no I/O, so it asks for stored entries with [`Output::ReadLog`], and waits for the answer.
+//! This code does no I/O, so it asks for stored entries with [`DiskAction::ReadLog`], and waits for the answer.
 //!
 //! For example, the reader has stopped at index 100, the disk starts after 300, and memory holds 901 to 1,000. It asks
 //! the disk, learns that 101 to 300 are gone, and reports a [`Step::Gap`]. It then reads 301 to 900 from the disk in
@@ -19,12 +19,12 @@ use overlay::PeerId;
 use serde::{Deserialize, Serialize};
 
 use super::scanner::{Scanned, Scanner, Wanted};
-use crate::output::{Outbox, Output};
+use crate::output::{DiskAction, Outbox, Output};
 
 /// The pause after the disk could not be read.
 const RETRY: Duration = Duration::from_secs(1);
 
-/// The answer to [`Output::ReadLog`].
+/// The answer to [`DiskAction::ReadLog`].
 #[derive(Clone, Debug)]
 pub enum StoredLog {
     /// The next entries, or none if they cannot be read.
@@ -185,7 +185,7 @@ impl LogReader {
             return Some(StoredLog::StartsAfter(last_before_memory));
         }
         self.disk = Disk::Reading { last_wanted: last_before_memory };
-        outbox.push_back(Output::ReadLog(self.index));
+        outbox.push_back(Output::Disk(DiskAction::ReadLog { after: self.index }));
         None
     }
 

@@ -143,7 +143,7 @@ impl Misses {
     pub(super) fn poll(&mut self, group: &mut Group, outbox: &mut Outbox, now: Now) {
         self.append_reports(group, now);
         if !self.records.is_empty() {
-            outbox.push_back(Output::Store(std::mem::take(&mut self.records)));
+            outbox.push_back(Output::store(std::mem::take(&mut self.records)));
         }
     }
 

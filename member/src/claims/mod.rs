@@ -38,7 +38,7 @@ use self::updates::Updates;
 use self::withdrawals::Withdrawals;
 use crate::catch_up::CatchUp;
 use crate::envelope::{self, TAG_CLOCK};
-use crate::output::{Outbox, Output};
+use crate::output::{Answer, Outbox, Output};
 use crate::verdict::{ClaimError, RunDetails, RunList, Verdict};
 use crate::work::Work;
 
@@ -92,7 +92,7 @@ impl Claims {
         Self { last_survey: seed >> 1, withdrawals, misses, ..Self::default() }
     }
 
-    /// Starts to claim a key. [`Output::Claimed`] follows. With a `wait` above zero, the caller sits out an outage.
+    /// Starts to claim a key. [`Answer::Claimed`] follows. With a `wait` above zero, the caller sits out an outage.
     pub(crate) fn claim(
         &mut self,
         request: u64,
@@ -150,7 +150,7 @@ impl Claims {
         self.winner_of(claim).is_some() || self.withdrawals.contains(claim) || self.updates.contains(claim)
     }
 
-    /// Asks for the list of runs. [`Output::Runs`] follows.
+    /// Asks for the list of runs. [`Answer::Runs`] follows.
     pub(crate) fn list(&mut self, request: u64, group: &mut Group, now: Now) -> Result<(), ClaimError> {
         require_fixed_voters(group)?;
         self.listings.insert(request, CatchUp::begin(LIST_TIMEOUT, group, now));
@@ -186,7 +186,7 @@ impl Claims {
     }
 
     /// Records that the caller of `claim_request` is done. Without a `state`, its command never began. If there is an
-    /// `end_request`, [`Output::RunEnded`] answers it once the end is confirmed.
+    /// `end_request`, [`Answer::RunEnded`] answers it once the end is confirmed.
     pub(crate) fn end(&mut self, claim_request: u64, state: Option<RunState>, end_request: Option<u64>) {
         if let Some(pending) = self.pending.get_mut(&claim_request) {
             pending.give_up();
@@ -303,7 +303,7 @@ impl Claims {
                 Err(error) => Err(error),
             };
             self.note_answer(request, pending.key, &answer);
-            outbox.push_back(Output::Claimed(request, answer));
+            outbox.push_back(Output::Answer(request, Answer::Claimed(answer)));
             answered.push(request);
         }
         for request in answered {
@@ -369,7 +369,7 @@ impl Claims {
             let Some(reached) = listing.poll(group, now.instant) else { continue };
             let missed = self.misses.list(group, now);
             let list = RunList { runs: group.runs(|_| true), is_current: reached.is_some(), missed };
-            outbox.push_back(Output::Runs(request, Ok(list)));
+            outbox.push_back(Output::Answer(request, Answer::Runs(Ok(list))));
             answered.push(request);
         }
         for request in answered {

@@ -6,7 +6,7 @@
 //!
 //! A caller may also want to know when its entry is safe. For example, a backup exits with 3 during an outage, and its
 //! caller reports that as request 7. The end waits here until the backlog has room, and then until a quorum has
-//! confirmed it. Only then does the caller get `Output::RunEnded(7)`.
+//! confirmed it. Only then does the caller get `Answer::RunEnded` with that number.
 
 use std::collections::VecDeque;
 
@@ -14,7 +14,7 @@ use group::service::{RunKey, RunState};
 use group::{Group, Now};
 use history::MessageId;
 
-use crate::output::{Outbox, Output};
+use crate::output::{Answer, Outbox, Output};
 use crate::verdict::RunDetails;
 
 #[derive(Clone, Debug, Default)]
@@ -90,7 +90,7 @@ impl Updates {
             self.unconfirmed_ends.pop_front();
             // An entry also settles if it is dropped when two histories meet. Its request then gets no answer.
             if group.has_confirmed(entry) {
-                outbox.push_back(Output::RunEnded(request));
+                outbox.push_back(Output::Answer(request, Answer::RunEnded));
             }
         }
     }

@@ -62,7 +62,7 @@ impl Withdrawals {
             let stored_at = match withdrawal.stored_at {
                 Some(stored_at) => stored_at,
                 None => {
-                    outbox.push_back(Output::Store(vec![Record::put(Record::WITHDRAWAL, &claim, &now.wall)]));
+                    outbox.push_back(Output::store(vec![Record::put(Record::WITHDRAWAL, &claim, &now.wall)]));
                     withdrawal.stored_at = Some(now.wall);
                     now.wall
                 }
@@ -84,7 +84,7 @@ impl Withdrawals {
             // never settles, so the wait for it has a limit.
             let has_expired = MAX_WAIT < now.wall.saturating_since(stored_at);
             if group.backlog().has_settled(id) || has_expired {
-                outbox.push_back(Output::Store(vec![Record::delete(Record::WITHDRAWAL, &claim)]));
+                outbox.push_back(Output::store(vec![Record::delete(Record::WITHDRAWAL, &claim)]));
                 finished.push(claim);
             }
         }

@@ -23,7 +23,7 @@ use history::MessageId;
 pub(crate) use self::change::Change;
 pub(crate) use self::message::{Goal, Message};
 use self::wait::{Context, Progress};
-use crate::output::{Outbox, Output};
+use crate::output::{Answer, Outbox, Output};
 use crate::reports::{NotStored, Storage};
 use crate::rpc::{Requester, Rpc};
 
@@ -88,12 +88,12 @@ impl Durability {
         }
     }
 
-    /// Waits for a change. [`Output::Settled`] follows.
+    /// Waits for a change. [`Answer::Settled`] follows.
     pub(crate) fn watch_change(&mut self, request: u64, change: Change, now: Instant) {
         self.watch(Subject::Change(change, request), Progress::until(now + change::SPREAD_TIMEOUT));
     }
 
-    /// Waits for a message on behalf of the driver. [`Output::MessageSettled`] follows.
+    /// Waits for a message on behalf of the driver. [`Answer::MessageSettled`] follows.
     pub(crate) fn watch_said(&mut self, request: u64, id: MessageId, now: Instant) {
         let message = Message { id, goal: Goal::Stored, deadline: now + message::SAY_TIMEOUT };
         self.watch(Subject::Said(message, request), Progress::new());
@@ -146,11 +146,11 @@ impl Durability {
             match subject {
                 Subject::Change(change, request) => {
                     let Some(settlement) = change.advance(progress, unstored, cx) else { return true };
-                    outbox.push_back(Output::Settled(*request, settlement));
+                    outbox.push_back(Output::Answer(*request, Answer::Settled(settlement)));
                 }
                 Subject::Said(message, request) => {
                     let Some(outcome) = message.advance(progress, cx) else { return true };
-                    outbox.push_back(Output::MessageSettled(*request, outcome));
+                    outbox.push_back(Output::Answer(*request, Answer::MessageSettled(outcome)));
                 }
                 Subject::Posted(message) => {
                     let Some(outcome) = message.advance(progress, cx) else { return true };

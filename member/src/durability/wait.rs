@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use super::Ticket;
 use crate::barrier::Barrier;
-use crate::output::{Outbox, Output};
+use crate::output::{DiskAction, Outbox, Output};
 use crate::rpc::Rpc;
 
 /// What a wait may look at and use while it advances.
@@ -88,7 +88,7 @@ impl Progress {
         if self.own != Write::Done && !cx.has_working_disk() {
             self.own = Write::Impossible;
         } else if self.own == Write::Unsent {
-            cx.outbox.push_back(Output::Flush(barrier));
+            cx.outbox.push_back(Output::Disk(DiskAction::Flush(barrier)));
             self.own = Write::Pending;
         }
     }

@@ -9,7 +9,7 @@ use super::questions::{Questions, Task};
 use super::survey::Survey;
 use crate::fixed_voters::FixedVoters;
 use crate::holdback::has_facts;
-use crate::output::Output;
+use crate::output::FileAction;
 use crate::reports::{FileCount, Lack};
 use crate::rpc::Ended;
 
@@ -89,7 +89,7 @@ impl Census {
     ) -> bool {
         match &mut self.phase {
             Phase::AwaitingFacts if has_facts(chat, group) => {
-                questions.ask_driver(Output::FindLacking(request, chat.shared_files()));
+                questions.ask_driver(FileAction::FindLacking(request, chat.shared_files()));
                 self.phase = Phase::Listing;
             }
             Phase::Surveying { unsurveyed, batch, survey, count } => {

@@ -13,7 +13,7 @@ use history::MessageId;
 use super::questions::{Questions, Task};
 use super::survey::{FILES_AT_ONCE, Survey};
 use crate::file_description::FileDescription;
-use crate::output::Output;
+use crate::output::FileAction;
 use crate::rpc::Ended;
 
 /// The largest file that every laptop copies. A phone's photo fits.
@@ -28,7 +28,7 @@ const DELAY: Duration = Duration::from_millis(500);
 /// The longest pause between passes while a file is missing. The pause doubles up to this.
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(3600);
 
-/// The outcome of an [`Output::CopyFile`].
+/// The outcome of a [`FileAction::Copy`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ExtraCopy {
     /// The driver has the file.
@@ -155,7 +155,7 @@ impl Extras {
             Step::Idle if self.due.is_some_and(|due| due <= now.instant) => {
                 self.due = None;
                 self.step = Step::Listing;
-                questions.ask_driver(Output::ListFiles);
+                questions.ask_driver(FileAction::List);
             }
             Step::Choosing if self.pass.survey.is_complete() => self.choose(chat, questions, now),
             _ => return false,
@@ -170,10 +170,10 @@ impl Extras {
     fn choose(&mut self, chat: &Chat, questions: &mut Questions<'_>, now: Now) {
         if let Some(message) = self.judge_described(now.wall) {
             self.step = Step::Describing;
-            questions.ask_driver(Output::DescribeFile(message));
+            questions.ask_driver(FileAction::Describe(message));
         } else if let Some(file) = self.pass.next_to_copy(chat) {
             self.step = Step::Copying(file.id);
-            questions.ask_driver(Output::CopyFile(file.id, file.description));
+            questions.ask_driver(FileAction::Copy(file.id, file.description));
         } else if self.pass.unsurveyed.is_empty() {
             self.finish_pass(now.instant);
         } else {

@@ -33,7 +33,7 @@ use self::search::Search;
 use self::survey::Survey;
 pub use crate::file_description::FileDescription;
 use crate::fixed_voters::FixedVoters;
-use crate::output::{Outbox, Output};
+use crate::output::{Answer, AppAction, FileAction, Outbox, Output};
 use crate::reports::{FileCount, Lack};
 use crate::rpc::{Ended, Rpc};
 use crate::setup::Setup;
@@ -106,7 +106,7 @@ impl Files {
     pub(crate) fn check_readiness(&mut self, request: u64, group: &Group, outbox: &mut Outbox, now: Instant) {
         let verdict = group.readiness(now);
         if verdict.is_err() || self.was_complete || !self.takes_copies {
-            return outbox.push_back(Output::Readiness(request, verdict));
+            return outbox.push_back(Output::Answer(request, Answer::Readiness(verdict)));
         }
         let log = group.history().log();
         let is_spare = log.fixed_voters().is_some() && !log.voters().contains(&log.me());
@@ -117,7 +117,7 @@ impl Files {
         if self.takes_copies || self.has_disk && self.fixed_voters.exist() {
             self.censuses.insert(request, Census::new(Purpose::Diagnosis, now));
         } else {
-            outbox.push_back(Output::FilesCounted(request, Some(FileCount::default())));
+            outbox.push_back(Output::Answer(request, Answer::FilesCounted(Some(FileCount::default()))));
         }
     }
 
@@ -187,7 +187,7 @@ impl Files {
 
     pub(crate) fn handle_extra_copy(&mut self, outcome: ExtraCopy, chat: &Chat, outbox: &mut Outbox) {
         if let Some(retracted) = self.extras.as_mut().and_then(|extras| extras.handle_copy(outcome, chat)) {
-            outbox.push_back(Output::DeleteFile(retracted));
+            outbox.push_back(Output::File(FileAction::Delete(retracted)));
         }
     }
 
@@ -267,7 +267,7 @@ impl Files {
     fn poll_searches(&mut self, outbox: &mut Outbox, now: Instant) -> bool {
         let Some((&request, _)) = self.searches.iter().find(|(_, search)| search.has_ended(now)) else { return false };
         let search = self.searches.remove(&request).expect("it was just found");
-        outbox.push_back(Output::FilesSearched(request, Box::new(search.found)));
+        outbox.push_back(Output::Answer(request, Answer::FilesSearched(Box::new(search.found))));
         true
     }
 
@@ -277,17 +277,16 @@ impl Files {
             if now < census.deadline && !census.advance(request, chat, group, &self.fixed_voters, &mut questions) {
                 return true;
             }
-            outbox.push_back(match (census.purpose, census.count(&self.fixed_voters)) {
-                (Purpose::Diagnosis, None) if !self.takes_copies => {
-                    Output::FilesCounted(request, Some(FileCount::default()))
-                }
-                (Purpose::Diagnosis, count) => Output::FilesCounted(request, count),
+            let answer = match (census.purpose, census.count(&self.fixed_voters)) {
+                (Purpose::Diagnosis, None) if !self.takes_copies => Answer::FilesCounted(Some(FileCount::default())),
+                (Purpose::Diagnosis, count) => Answer::FilesCounted(count),
                 (Purpose::Readiness { is_spare }, Some(FileCount { missing: 0, .. })) => {
                     self.was_complete |= !is_spare;
-                    Output::Readiness(request, group.readiness(now))
+                    Answer::Readiness(group.readiness(now))
                 }
-                (Purpose::Readiness { .. }, _) => Output::Readiness(request, Err(Unready::MissingFiles)),
-            });
+                (Purpose::Readiness { .. }, _) => Answer::Readiness(Err(Unready::MissingFiles)),
+            };
+            outbox.push_back(Output::Answer(request, answer));
             false
         });
         !outbox.is_empty()
@@ -317,7 +316,7 @@ impl Files {
                 if let Some(bytes) = placement.handle_answer(ended.peer, ended.answer(), &mut questions)
                     && let Occasion::Upload(number) = occasion
                 {
-                    outbox.push_back(Output::Replicating(number, bytes));
+                    outbox.push_back(Output::App(AppAction::Replicating { upload: number, bytes }));
                 }
             }
         }
@@ -347,7 +346,7 @@ impl Files {
             {
                 repair.schedule(now);
             }
-            return outbox.push_back(Output::Replicated(number, copies));
+            return outbox.push_back(Output::App(AppAction::Replicated { upload: number, copies }));
         }
         self.uploads.insert(occasion, upload);
     }

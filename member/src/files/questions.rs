@@ -6,7 +6,7 @@ use chat::FileId;
 use chat::file::Request;
 use overlay::PeerId;
 
-use crate::output::{Outbox, Output};
+use crate::output::{FileAction, Outbox, Output};
 use crate::rpc::Rpc;
 
 /// The longest wait for an answer. A member that dies or hangs is noticed far sooner, so this is for a hung disk.
@@ -67,7 +67,7 @@ impl<'a> Questions<'a> {
         self.rpc.peers()
     }
 
-    pub(super) fn ask_driver(&mut self, question: Output) {
-        self.outbox.push_back(question);
+    pub(super) fn ask_driver(&mut self, question: FileAction) {
+        self.outbox.push_back(Output::File(question));
     }
 }

@@ -10,7 +10,7 @@ use super::placement::Placement;
 use super::questions::{File, Questions, Task};
 use super::survey::{FILES_AT_ONCE, Survey};
 use crate::fixed_voters::FixedVoters;
-use crate::output::Output;
+use crate::output::FileAction;
 use crate::rpc::Ended;
 
 /// The time after a change among the members before copies are counted again. A member that restarts is back by then.
@@ -132,7 +132,7 @@ impl Repair {
                 let follows_removal = std::mem::take(&mut self.has_removal);
                 self.pass = Some(Pass { is_retry: self.passes > 0, follows_removal, ..Pass::default() });
                 self.passes = self.passes.saturating_add(1);
-                questions.ask_driver(Output::ListFiles);
+                questions.ask_driver(FileAction::List);
             }
             return self.pass.is_some();
         };
@@ -144,7 +144,7 @@ impl Repair {
             Step::Choosing if pass.survey.is_complete() => {
                 if let Some(file) = pass.next_to_repair(self.me, self.has_disk, fixed_voters) {
                     pass.step = Step::Checking(file);
-                    questions.ask_driver(Output::CheckFile(file.id));
+                    questions.ask_driver(FileAction::Check(file.id));
                 } else if pass.unsurveyed.is_empty() {
                     self.finish_pass(now);
                 } else {
@@ -188,7 +188,7 @@ impl Pass {
         if self.survey.is_complete() {
             let is_needed = if self.follows_removal { Survey::has_few_copies } else { Survey::relies_on_own_copy };
             let needed = self.batch.iter().map(|file| file.id).filter(|file| is_needed(&self.survey, *file));
-            questions.ask_driver(Output::PinFiles(needed.collect()));
+            questions.ask_driver(FileAction::Pin(needed.collect()));
         }
     }
 

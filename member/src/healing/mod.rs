@@ -35,7 +35,7 @@ pub(crate) use self::given_up::GivenUp;
 use self::own_file::OwnFile;
 use self::roll_call::{Answer, Decision, Roll, View};
 pub use self::start::{fallbacks, is_port_reserved, unneeded};
-use crate::output::{Outbox, Output};
+use crate::output::{FileAction, NetAction, Observation, Outbox, Output};
 pub use crate::presence::{ConfigPosition, Family, Found, PresenceFile};
 use crate::rpc::{Requester, Rpc};
 
@@ -144,7 +144,7 @@ impl Healing {
             Roll::Incomplete { to_dial, .. } => {
                 for (peer, address) in to_dial {
                     if group.believes_to_lead() && self.dialled.insert(peer) {
-                        outbox.push_back(Output::Group(group::Output::Seek(peer, address)));
+                        outbox.push_back(Output::Net(NetAction::Seek(peer, address)));
                     }
                 }
                 self.start_over(now.instant + SLOW_READ_INTERVAL);
@@ -174,7 +174,7 @@ impl Healing {
     pub(crate) fn poll(&mut self, chat: &mut Chat, group: &mut Group, outbox: &mut Outbox, now: Now) -> bool {
         let Some(own) = &mut self.own else { return false };
         if own.update(chat, group, now.wall) {
-            outbox.push_back(Output::WritePresence(Box::new(own.file().clone())));
+            outbox.push_back(Output::File(FileAction::WritePresence(Box::new(own.file().clone()))));
             return true;
         }
         while let Some(ended) = self.rpc.poll(now.instant) {
@@ -202,7 +202,7 @@ impl Healing {
             Stage::Pausing { until } if now.instant < *until => return false,
             Stage::Pausing { .. } => {
                 self.stage = Stage::Reading { since: now.instant };
-                outbox.push_back(Output::ReadPresence);
+                outbox.push_back(Output::File(FileAction::ReadPresence));
             }
             Stage::Calling(_) if !self.rpc.is_idle() => return false,
             Stage::Calling(call) => {
@@ -280,7 +280,7 @@ impl Healing {
         }
         info!(?missing, "taking over from voters that have ended");
         chat.handle_takeover(now);
-        outbox.push_back(Output::HealingBegun);
+        outbox.push_back(Output::Observation(Observation::HealingBegun));
         self.stage = Stage::TakingOver { from, gone, until: now.instant + TAKEOVER_TIMEOUT };
     }
 

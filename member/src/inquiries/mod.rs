@@ -15,7 +15,7 @@ use overlay::PeerId;
 use serde::{Deserialize, Serialize};
 
 use self::absentees::Absentees;
-use crate::output::{Outbox, Output};
+use crate::output::{Answer, AppAction, Outbox, Output};
 use crate::reports::{ClockOffsets, HostAnswer, HostReport, PassedOver};
 use crate::rpc::{Ended, Requester, Rpc};
 use crate::work::{Work, shorten};
@@ -129,7 +129,7 @@ impl Inquiries {
     pub(crate) fn ask_lead(&mut self, request: u64, work: &Work, group: &Group, outbox: &mut Outbox, now: Instant) {
         let both = hosts(group).max_by_key(|host| host.rank).zip(group.leader());
         let Some((first, leader)) = both.filter(|(first, leader)| first.rank.peer != leader.id) else {
-            return outbox.push_back(Output::LeadExplained(request, None));
+            return outbox.push_back(Output::Answer(request, Answer::LeadExplained(None)));
         };
         let otherwise = "it is still proving itself, or waits for the leader's work to start or stop";
         let mut unanswered = BTreeMap::new();
@@ -165,7 +165,7 @@ impl Inquiries {
         match Requester::read(*from, content) {
             Some((requester, Question::Findings)) if self.requesters.len() < MAX_REQUESTERS => {
                 if self.requesters.is_empty() {
-                    outbox.push_back(Output::ExamineHost);
+                    outbox.push_back(Output::App(AppAction::ExamineHost));
                 }
                 self.requesters.push(requester);
             }
@@ -247,13 +247,13 @@ impl Inquiry {
 impl Subject {
     fn into_output(self, request: u64, now: Now) -> Output {
         match self {
-            Self::Hosts(answers) => Output::HostsAnswered(request, answers),
-            Self::Clocks(offsets) => Output::ClocksCompared(request, offsets),
+            Self::Hosts(answers) => Output::Answer(request, Answer::HostsAnswered(answers)),
+            Self::Clocks(offsets) => Output::Answer(request, Answer::ClocksCompared(offsets)),
             Self::Lead { name, delay, otherwise } => {
                 let Delay { reason, until } = delay.unwrap_or(Delay { reason: otherwise.into(), until: None });
                 let left = until.map(|end| end.saturating_duration_since(now.instant).as_millis() as u64);
                 let until = left.map(|left| Timestamp::from_millis(now.wall.as_millis() + left));
-                Output::LeadExplained(request, Some(PassedOver { name, reason: reason.into(), until }))
+                Output::Answer(request, Answer::LeadExplained(Some(PassedOver { name, reason: reason.into(), until })))
             }
         }
     }

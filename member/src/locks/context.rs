@@ -21,7 +21,7 @@ use keyspace::{Command, Keyspace};
 use overlay::PeerId;
 
 use crate::machine;
-use crate::output::{Outbox, Output};
+use crate::output::{Answer, Outbox, Output};
 use crate::response::{LockError, Response};
 use crate::task::Image;
 use crate::work::Work;
@@ -92,7 +92,7 @@ impl<'a> Context<'a> {
     }
 
     pub(super) fn answer(&mut self, request: u64, answer: Result<Response, LockError>) {
-        self.outbox.push_back(Output::Answered(request, answer));
+        self.outbox.push_back(Output::Answer(request, Answer::Keyspace(answer)));
     }
 
     /// Asks for another poll, after the group has had its turn.

@@ -32,7 +32,7 @@ use super::options::IfHeld;
 use super::renewals::{Attempt, Renewals, SessionKind};
 use super::ticket::{Phase, QUEUE_TIMEOUT, Ticket};
 use crate::guards::fence_text;
-use crate::output::{Outbox, Output};
+use crate::output::{AppAction, Outbox, Output};
 use crate::response::{LockError, LockEvent};
 
 /// The most handles that wait to be resumed, and the most that wait to be released. It bounds what callers with made-up
@@ -129,7 +129,7 @@ impl Holds {
             self.unlock(request, id, outbox, now);
         } else if hold.is_some() {
             // It is in no queue, so there is nothing to confirm.
-            outbox.push_back(Output::Lock(request, LockEvent::Released(true)));
+            outbox.push_back(Output::App(AppAction::Lock(request, LockEvent::Released(true))));
         }
         self.abandon(request);
     }
@@ -138,7 +138,7 @@ impl Holds {
     pub(crate) fn release_earlier(&mut self, request: u64, id: SessionId, outbox: &mut Outbox, now: Instant) {
         // If another request uses the session, only that caller knows when its work has stopped.
         if self.is_in_use(id) || self.to_unlock.len() >= MAX_RETURNING {
-            outbox.push_back(Output::Lock(request, LockEvent::Released(false)));
+            outbox.push_back(Output::App(AppAction::Lock(request, LockEvent::Released(false))));
         } else {
             self.unlock(request, id, outbox, now);
         }
@@ -162,7 +162,7 @@ impl Holds {
                     let _ = group.append_command(&withdrawal.encode(), now);
                 }
                 self.to_unlock.extend(hold.session());
-                outbox.push_back(Output::Lock(*request, LockEvent::Failed(Ended.into())));
+                outbox.push_back(Output::App(AppAction::Lock(*request, LockEvent::Failed(Ended.into()))));
             }
             hold.is_granted()
         });
@@ -176,7 +176,7 @@ impl Holds {
         if let Outcome::Refused(refusal) = outcome {
             info!(lock = hold.terms.name, reason = refusal.to_string(), "a lock is refused");
             self.holds.remove(&request);
-            outbox.push_back(Output::Lock(request, LockEvent::Failed(refusal.into())));
+            outbox.push_back(Output::App(AppAction::Lock(request, LockEvent::Failed(refusal.into()))));
         } else {
             ticket.phase = Phase::Queued;
         }
@@ -185,7 +185,7 @@ impl Holds {
     /// Notes that any member's `Unlock` command has been applied.
     pub(super) fn handle_unlocked(&mut self, id: SessionId, outbox: &mut Outbox) {
         if let Some(release) = self.releases.remove(&id) {
-            outbox.push_back(Output::Lock(release.request, LockEvent::Released(true)));
+            outbox.push_back(Output::App(AppAction::Lock(release.request, LockEvent::Released(true))));
         }
     }
 
@@ -200,7 +200,7 @@ impl Holds {
         if event == Some(LockEvent::Lost) {
             hold.log_loss("the leader says that its session has ended");
         }
-        cx.outbox.extend(event.map(|event| Output::Lock(request, event)));
+        cx.outbox.extend(event.map(|event| Output::App(AppAction::Lock(request, event))));
     }
 
     /// Moves every request on as far as it can go.
@@ -210,7 +210,7 @@ impl Holds {
         self.orphans = orphans;
         self.resuming.retain(|id, resumption| {
             if cx.is_due_or_wake(resumption.asked_at + QUEUE_TIMEOUT) {
-                cx.outbox.push_back(Output::Lock(resumption.request, LockEvent::Failed(cx.obstacle())));
+                cx.outbox.push_back(Output::App(AppAction::Lock(resumption.request, LockEvent::Failed(cx.obstacle()))));
                 return false;
             }
             // Without the list of the leader's histories, `finish_resumption` could not recognise a changed token.
@@ -225,7 +225,7 @@ impl Holds {
         self.releases.retain(|_, release| {
             let is_overdue = cx.is_due_or_wake(release.deadline);
             if is_overdue {
-                cx.outbox.push_back(Output::Lock(release.request, LockEvent::Released(false)));
+                cx.outbox.push_back(Output::App(AppAction::Lock(release.request, LockEvent::Released(false))));
             }
             !is_overdue
         });
@@ -244,7 +244,7 @@ impl Holds {
                 info!(lock = hold.terms.name, reason = failure.to_string(), "a lock is refused");
                 // Its `Lock` may still be confirmed, and would then block the lock until the session expires.
                 hold.discard_ticket(&mut self.to_unlock, cx);
-                cx.outbox.push_back(Output::Lock(*request, LockEvent::Failed(failure)));
+                cx.outbox.push_back(Output::App(AppAction::Lock(*request, LockEvent::Failed(failure))));
                 return false;
             }
             let Some(ticket) = &mut hold.ticket else {
@@ -264,7 +264,7 @@ impl Holds {
                 let has_ended = cx.keyspace.session(ticket.id).is_none();
                 hold.log_loss(if has_ended { "it has expired or is revoked" } else { "it could not be renewed" });
             }
-            cx.outbox.extend(event.map(|event| Output::Lock(*request, event)));
+            cx.outbox.extend(event.map(|event| Output::App(AppAction::Lock(*request, event))));
             true
         });
     }
@@ -299,7 +299,7 @@ impl Holds {
             }
         }
         self.resuming.remove(&id);
-        cx.outbox.push_back(Output::Lock(request, event));
+        cx.outbox.push_back(Output::App(AppAction::Lock(request, event)));
     }
 
     /// Ends a session in a later poll, and lets a request wait for the confirmation.
@@ -310,7 +310,7 @@ impl Holds {
         // Only one request can wait for each session, so an earlier one hears that its release is not confirmed yet.
         let displaced = self.releases.insert(id, Release { request, deadline: now + REQUEST_TIMEOUT });
         if let Some(earlier) = displaced {
-            outbox.push_back(Output::Lock(earlier.request, LockEvent::Released(false)));
+            outbox.push_back(Output::App(AppAction::Lock(earlier.request, LockEvent::Released(false))));
         }
     }
 

@@ -67,7 +67,9 @@ use self::transition::Transition;
 use self::writes::Writes;
 use crate::envelope::{self, TAG_RENEWAL};
 use crate::machine;
-use crate::output::{Outbox, Output};
+#[cfg(doc)]
+use crate::output::Answer;
+use crate::output::{AppAction, Outbox, Output};
 pub use crate::response::{LockError, LockEvent, Response};
 use crate::state::Replica;
 use crate::task::{Image, Outcome, Task};
@@ -150,7 +152,7 @@ impl Locks {
         }
     }
 
-    /// Takes a client's request. Unless it is refused at once, an [`Output::Answered`] with its number follows.
+    /// Takes a client's request. Unless it is refused at once, an [`Answer::Keyspace`] with its number follows.
     pub(crate) fn ask(&mut self, number: u64, request: Request, group: &mut Group, now: Now) -> Result<(), LockError> {
         if self.writes.count() + self.reads.count() + self.renewals.count() + self.revocations.count() >= MAX_REQUESTS {
             return Err(LockError::Busy);
@@ -184,13 +186,13 @@ impl Locks {
     ) {
         for task in tasks {
             match task {
-                Output::State(Task::Apply(excerpt)) => {
+                Output::App(AppAction::State(Task::Apply(excerpt))) => {
                     self.apply(&excerpt, group, outbox, now.instant);
                     replica.handle_outcome(Outcome::Applied(self.image.progress.position()), group, outbox, now);
                 }
-                Output::State(Task::Save) => {
+                Output::App(AppAction::State(Task::Save)) => {
                     // The driver has no keyspace of its own, so it is first given a copy to save.
-                    outbox.extend([Output::State(Task::Stage(self.image.clone().into())), task])
+                    outbox.extend([Output::App(AppAction::State(Task::Stage(self.image.clone().into()))), task])
                 }
                 _ => outbox.push_back(task),
             }

@@ -18,7 +18,7 @@ use keyspace::{Command, Operation, Outcome, Refusal};
 
 use super::context::{Context, REQUEST_TIMEOUT};
 use crate::group_commit::{GroupCommit, Waiting};
-use crate::output::{Outbox, Output};
+use crate::output::{Answer, Outbox, Output};
 use crate::response::{LockError, Response};
 
 /// The age from which a stale write counts as starved, and goes first. Most conflicts are over after one more attempt.
@@ -88,7 +88,7 @@ impl Writes {
                 return;
             }
         };
-        outbox.push_back(Output::Answered(self.open.remove(at).request, answer));
+        outbox.push_back(Output::Answer(self.open.remove(at).request, Answer::Keyspace(answer)));
     }
 
     /// Appends the writes whose turn has come, and fails those that have run out of time.

@@ -8,17 +8,19 @@ use overlay::PeerId;
 use super::Member;
 use crate::alerts::posting;
 use crate::board::{Choice, Row, StoredLog, View};
-use crate::output::Output;
+#[cfg(doc)]
+use crate::output::{AppAction, DiskAction};
+use crate::output::{Observation, Output};
 use crate::people::People;
 use crate::reports::PagerOptions;
 
 impl Member {
-    /// Takes the answer to [`Output::ReadLog`].
+    /// Takes the answer to [`DiskAction::ReadLog`].
     pub fn handle_stored_log(&mut self, stored: StoredLog, now: Now) {
         self.board.handle_stored(stored, now.instant);
     }
 
-    /// Takes the answer to [`Output::FindMessage`], which is `None` if the disk does not have that message.
+    /// Takes the answer to [`AppAction::FindMessage`], which is `None` if the disk does not have that message.
     pub fn handle_found(&mut self, id: MessageId, message: Option<&Message>) {
         self.people.handle_found(id, message);
     }
@@ -69,7 +71,7 @@ impl Member {
                 self.board.handle_message(message, annotation, chat, &self.group);
                 self.open_alerts(now).annotate(message, annotation);
             }
-            Output::Hidden(Event::Message(message)) => {
+            Output::Observation(Observation::Hidden(Event::Message(message))) => {
                 if let Some(annotation) = chat.annotation(message.id) {
                     self.board.handle_message(message, &annotation, chat, &self.group);
                 }

@@ -14,7 +14,7 @@ use crate::alerts::posting;
 use crate::identity;
 use crate::locks::{LockError, LockEvent, LockOptions, Request};
 use crate::operations::{Handover, Operation, Upgrade, VoterChange};
-use crate::output::Output;
+use crate::output::{Answer, AppAction, Output};
 
 impl Member {
     /// Sends a message to everyone, as [`group::Group::say`] does. If its annotation has the key of a recent message, it sends
@@ -40,7 +40,7 @@ impl Member {
         Ok(id)
     }
 
-    /// Takes an alert from its sender, and has it posted here or at another member. [`Output::AlertAnswered`] follows
+    /// Takes an alert from its sender, and has it posted here or at another member. [`Answer::Alert`] follows
     /// within 9 s, and is `Ok` only if the message would survive the death of the member that posted it.
     pub fn deliver_alert(&mut self, request: u64, alert: Alert, now: Now) {
         self.alerts.deliver(request, alert, now.instant);
@@ -55,7 +55,7 @@ impl Member {
         posting::post(alert, receiver, &self.board.table, self.chat.get_mut(), &mut self.group, now)
     }
 
-    /// Has other members copy a file that the driver has stored for an upload. [`Output::Replicated`] follows with the
+    /// Has other members copy a file that the driver has stored for an upload. [`AppAction::Replicated`] follows with the
     /// upload's number, unless that [ends](Self::end_upload) first.
     pub fn replicate(&mut self, upload: u64, file: FileId, size: u64, now: Now) {
         self.files.replicate(upload, file, size, &mut self.outbox, now.instant);
@@ -68,14 +68,14 @@ impl Member {
     }
 
     /// Revokes a guest's token, and takes down their files and waiting messages. Those of an account stay, unless this is
-    /// asked `with_files`. [`Output::GuestRemoved`] follows.
+    /// asked `with_files`. [`Answer::GuestRemoved`] follows.
     pub fn remove_guest(&mut self, request: u64, guest: Person, with_files: bool, now: Now) {
         // A stranger who floods must be gone in one step, but the team still needs a former colleague's runbook.
         if with_files || !self.chat().guests().has_had_account(guest) {
             self.remove_guest_as(request, guest, self.group.name().clone(), now);
         } else {
             let receipt = self.chat_mut().shut_out(guest, now.instant);
-            self.outbox.push_back(Output::GuestRemoved(request, receipt, 0));
+            self.outbox.push_back(Output::Answer(request, Answer::GuestRemoved { receipt, files: 0 }));
         }
     }
 
@@ -83,7 +83,7 @@ impl Member {
     /// a data directory, even an [absent one](Self::absent_owner).
     pub fn admit_user(&mut self, user: PeerId, name: Name, now: Now) {
         if identity::is_refused(user, &name, self.chat(), &self.group) {
-            return self.outbox.push_back(Output::Group(group::Output::User(user, Err(NameRefusal::InUse.into()))));
+            return self.outbox.push_back(Output::App(AppAction::User(user, Err(NameRefusal::InUse.into()))));
         }
         self.group.admit_user(user, name, now);
     }
@@ -91,13 +91,13 @@ impl Member {
     /// Asks for another name, as [`group::Group::rename`] does, with the same exception.
     pub fn rename(&mut self, request: u64, user: PeerId, name: Name, now: Now) {
         if identity::is_refused(user, &name, self.chat(), &self.group) {
-            let refused = group::Output::Renamed(request, Err(NameRefusal::InUse.into()));
-            return self.outbox.push_back(Output::Group(refused));
+            let refused = Answer::Renamed(Err(NameRefusal::InUse.into()));
+            return self.outbox.push_back(Output::Answer(request, refused));
         }
         self.group.rename(request, user, name, now);
     }
 
-    /// Asks for an [`Output::Guard`] as soon as this member holds the lease.
+    /// Asks for an [`AppAction::Guard`] as soon as this member holds the lease.
     pub fn request_guard(&mut self) {
         self.guards.set_requested(true);
     }
@@ -117,7 +117,7 @@ impl Member {
         self.group.handle_stoppability(stoppability, now);
     }
 
-    /// Leaves this member without work, because its job has ended with success. [`Output::RerunJob`] follows once a
+    /// Leaves this member without work, because its job has ended with success. [`Answer::RerunJob`] follows once a
     /// person names it in a [step-down](Self::step_down).
     pub fn finish_job(&mut self, request: u64) {
         self.work.finish_job(request);
@@ -133,27 +133,27 @@ impl Member {
         self.work.step_down(heir, &mut self.group, &mut self.outbox, now)
     }
 
-    /// Does the same, and waits for the successor. [`Output::HandedOver`] follows.
+    /// Does the same, and waits for the successor. [`Answer::HandedOver`] follows.
     pub fn hand_over(&mut self, request: u64, heir: Option<&str>, now: Now) {
         match self.step_down(heir, now) {
             Ok(()) => self.operations.add(request, Operation::Handover(Handover::new(heir, &self.group))),
-            Err(error) => self.outbox.push_back(Output::HandedOver(request, Err(error))),
+            Err(error) => self.outbox.push_back(Output::Answer(request, Answer::HandedOver(Err(error)))),
         }
     }
 
-    /// Raises the group to `goal`, unless it has reached that. [`Output::Upgraded`] follows.
+    /// Raises the group to `goal`, unless it has reached that. [`Answer::Upgraded`] follows.
     pub fn upgrade_to(&mut self, request: u64, goal: Level, now: Now) {
         match Upgrade::begin(goal, &mut self.group, now) {
             Ok(upgrade) => self.operations.add(request, Operation::Upgrade(upgrade)),
-            Err(error) => self.outbox.push_back(Output::Upgraded(request, Err(error))),
+            Err(error) => self.outbox.push_back(Output::Answer(request, Answer::Upgraded(Err(error)))),
         }
     }
 
-    /// Changes the number of fixed voters. [`Output::VotersChanged`] follows.
+    /// Changes the number of fixed voters. [`Answer::VotersChanged`] follows.
     pub fn set_voters(&mut self, request: u64, count: VoterCount, now: Now) {
         match VoterChange::begin(count, &mut self.group, now) {
             Ok(change) => self.operations.add(request, Operation::Voters(change)),
-            Err(error) => self.outbox.push_back(Output::VotersChanged(request, Err(error))),
+            Err(error) => self.outbox.push_back(Output::Answer(request, Answer::VotersChanged(Err(error)))),
         }
     }
 
@@ -173,7 +173,7 @@ impl Member {
         Departure::poll(self, now);
     }
 
-    /// Appends an entry for the state machine once there is a quorum and room. [`Output::Submitted`] follows.
+    /// Appends an entry for the state machine once there is a quorum and room. [`AppAction::Submitted`] follows.
     pub fn submit(&mut self, request: u64, kind: u16, bytes: Bytes, now: Now) {
         self.requests.submit(request, kind, bytes, now.instant);
     }
@@ -183,25 +183,25 @@ impl Member {
         self.requests.retain_writes(is_wanted);
     }
 
-    /// Begins a linearizable read. [`Output::ReadIndex`] follows.
+    /// Begins a linearizable read. [`AppAction::ReadIndex`] follows.
     pub fn read(&mut self, request: u64, now: Now) {
         self.requests.read(request, &mut self.group, now);
     }
 
-    /// Begins a request for the keyspace. [`Output::Answered`] follows.
+    /// Begins a request for the keyspace. [`Answer::Keyspace`] follows.
     pub fn ask_keyspace(&mut self, number: u64, request: Request, now: Now) {
         let locks = self.locks.as_mut().ok_or(LockError::Disabled);
         if let Err(error) = locks.and_then(|locks| locks.ask(number, request, &mut self.group, now)) {
-            self.outbox.push_back(Output::Answered(number, Err(error)));
+            self.outbox.push_back(Output::Answer(number, Answer::Keyspace(Err(error))));
         }
     }
 
-    /// Asks for a named lock, of which [`Output::Lock`] tells from now on.
+    /// Asks for a named lock, of which [`AppAction::Lock`] tells from now on.
     pub fn lock(&mut self, request: u64, name: &str, options: LockOptions, now: Now) {
         let locks = self.locks.as_mut().ok_or(LockError::Disabled);
         let terms = options.terms(name, self.group.name().as_str());
         if let Err(error) = locks.and_then(|locks| locks.holds.add(request, terms?, options.if_held(), now.instant)) {
-            self.outbox.push_back(Output::Lock(request, LockEvent::Failed(error)));
+            self.outbox.push_back(Output::App(AppAction::Lock(request, LockEvent::Failed(error))));
         }
     }
 
@@ -210,7 +210,7 @@ impl Member {
     pub fn resume_lock(&mut self, request: u64, handle: SessionId, now: Now) {
         let locks = self.locks.as_mut().ok_or(LockError::Disabled);
         if let Err(error) = locks.and_then(|locks| locks.holds.resume(request, handle, now.instant)) {
-            self.outbox.push_back(Output::Lock(request, LockEvent::Failed(error)));
+            self.outbox.push_back(Output::App(AppAction::Lock(request, LockEvent::Failed(error))));
         }
     }
 
@@ -221,7 +221,7 @@ impl Member {
         let is_own = session.is_none_or(|session| session.terms.member == self.group.name().as_str());
         match &mut self.locks {
             Some(locks) if is_own => locks.holds.release_earlier(request, handle, &mut self.outbox, now.instant),
-            _ => self.outbox.push_back(Output::Lock(request, LockEvent::Released(false))),
+            _ => self.outbox.push_back(Output::App(AppAction::Lock(request, LockEvent::Released(false)))),
         }
     }
 

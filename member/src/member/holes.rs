@@ -10,7 +10,7 @@ use overlay::PeerId;
 use super::Member;
 use crate::backfill::Backfill;
 #[cfg(doc)]
-use crate::output::Output;
+use crate::output::DiskAction;
 
 /// The confirmed messages that a member lacks, and expects to get.
 #[derive(Clone, Copy, Debug)]
@@ -25,12 +25,12 @@ impl Member {
         Holes { backfill: &self.backfill, group: &self.group }
     }
 
-    /// Takes the answer to [`Output::ReadArchive`], which is `None` if the disk lacks those indexes or has failed.
+    /// Takes the answer to [`DiskAction::ReadArchive`], which is `None` if the disk lacks those indexes or has failed.
     pub fn handle_archive_read(&mut self, peer: PeerId, page: Option<ArchivePage>) {
         self.backfill.handle_read(peer, page);
     }
 
-    /// Notes that the page of the last [`Output::StoreArchive`] is written.
+    /// Notes that the page of the last [`DiskAction::StoreArchive`] is written.
     pub fn handle_archive_stored(&mut self, now: Now) {
         self.backfill.handle_stored();
         // Under a limit in bytes, the next page waits for the new size.

@@ -190,12 +190,14 @@ impl Member {
         self.guards.handle_dropped(ballot, &mut self.group, &mut self.outbox, now);
     }
 
-    /// Takes the result of an [`Output::Check`](crate::Output::Check), with a few words about a failure, which all members get to see.
+    /// Takes the result of an [`AppAction::Check`](crate::AppAction::Check), with a few words about a failure, which
+    /// all members get to see.
     pub fn handle_check(&mut self, run: CheckRun, result: Result<(), String>, now: Now) {
         self.work.handle_check(run, result, now.instant);
     }
 
-    /// Takes the answer to [`Output::FindAuthor`](crate::Output::FindAuthor), which is `None` if this member cannot read that message.
+    /// Takes the answer to [`AppAction::FindAuthor`](crate::AppAction::FindAuthor), which is `None` if this member
+    /// cannot read that message.
     pub fn handle_author(&mut self, request: u64, author: Option<PeerId>, now: Now) {
         self.removals.handle_author(request, author, self.chat.get_mut(), &mut self.outbox, now.instant);
     }

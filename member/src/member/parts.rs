@@ -33,7 +33,7 @@ use crate::inquiries::Inquiries;
 use crate::locks::Locks;
 use crate::machine::Choice;
 use crate::operations::Operations;
-use crate::output::Output;
+use crate::output::{DiskAction, Output};
 use crate::own_mail::{self, OwnMail};
 use crate::people::People;
 use crate::state::{Replica, Requests};
@@ -529,13 +529,13 @@ impl Housekeeping {
         if let Some(retention) = &mut member.retention
             && retention.poll(now)
         {
-            return Some(Output::MeasureLog);
+            return Some(Output::Disk(DiskAction::MeasureLog));
         }
         if let Some(duty) = member.group.poll_duty() {
-            return Some(Output::Duty(duty));
+            return Some(duty.into());
         }
         if member.group.poll_disk_probe() {
-            return Some(Output::ProbeDisk);
+            return Some(Output::Disk(DiskAction::Probe));
         }
         if let Some(audits) = &mut member.audits {
             let saved_state = member.replica.as_ref().map(Replica::saved);
@@ -543,6 +543,6 @@ impl Housekeeping {
                 return Some(audit);
             }
         }
-        member.group.poll_displaced().map(Output::ReadDisplaced)
+        member.group.poll_displaced().map(|read| Output::Disk(DiskAction::ReadDisplaced(read)))
     }
 }

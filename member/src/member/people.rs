@@ -120,7 +120,7 @@ impl Member {
         self.people.devices.disconnect(person, device);
     }
 
-    /// Finds out where the guest of a new, sharing device belongs. [`Output::Placed`](crate::Output::Placed) follows.
+    /// Finds out where the guest of a new, sharing device belongs. [`Answer::Placed`](crate::Answer::Placed) follows.
     pub fn place_guest(&mut self, request: u64, person: Person, now: Now) {
         self.people.devices.place(request, person, now.instant);
     }
@@ -130,7 +130,7 @@ impl Member {
         self.with_people(now, |people, cx| people.handle_report(person, report, cx));
     }
 
-    /// Takes the outcome of an [`Output::Page`](crate::Output::Page).
+    /// Takes the outcome of an [`AppAction::Page`](crate::AppAction::Page).
     pub fn handle_paged(&mut self, call: CallId, has_succeeded: bool, now: Now) {
         self.with_people(now, |people, cx| people.handle_paged(call, has_succeeded, cx));
     }

@@ -11,12 +11,11 @@ use std::time::Instant;
 
 use group::Now;
 use group::extension::Extension;
-use group::service::Duty;
 use history::Earliest as _;
 
 use super::Member;
 use super::parts::{Part, for_each_part};
-use crate::output::Output;
+use crate::output::{DiskAction, Output};
 
 impl Member {
     /// Returns the next thing to do.
@@ -99,7 +98,7 @@ impl Member {
             self.group.want_level_4(now);
         }
         if let Some(record) = self.group.poll_upgrade_record() {
-            self.outbox.push_back(Output::Duty(Duty::StoreUpgrade(record)));
+            self.outbox.push_back(Output::Disk(DiskAction::StoreUpgrade(record)));
         }
     }
 

@@ -8,7 +8,9 @@ use super::Member;
 use crate::catch_up::CatchUp;
 use crate::inquiries::Inquiries;
 use crate::operations::{Operation, Operations};
-use crate::output::{Outbox, Output};
+#[cfg(doc)]
+use crate::output::AppAction;
+use crate::output::{Answer, Outbox, Output};
 use crate::reports::HostReport;
 use crate::work::Work;
 
@@ -39,31 +41,31 @@ impl Member {
 }
 
 impl Reports<'_> {
-    /// Waits until this member has all that is confirmed anywhere, old messages included. [`Output::CaughtUp`] follows.
+    /// Waits until this member has all that is confirmed anywhere, old messages included. [`Answer::CaughtUp`] follows.
     pub fn catch_up(&mut self, request: u64, now: Now) {
         // With the voters in reach, a quorum is only an election away.
         if !self.group.has_quorum() && !self.group.missing_voters().is_empty() && self.group.leader().is_some() {
-            return self.outbox.push_back(Output::CaughtUp(request, None));
+            return self.outbox.push_back(Output::Answer(request, Answer::CaughtUp(None)));
         }
         self.operations.add(request, Operation::CatchUp(CatchUp::begin(CATCH_UP_TIMEOUT, self.group, now)));
     }
 
-    /// Asks the other hosts for their findings. [`Output::HostsAnswered`] follows.
+    /// Asks the other hosts for their findings. [`Answer::HostsAnswered`] follows.
     pub fn ask_hosts(&mut self, request: u64, now: Now) {
         self.inquiries.ask_hosts(request, self.group, self.outbox, now.instant);
     }
 
-    /// Asks the other hosts for the time. [`Output::ClocksCompared`] follows.
+    /// Asks the other hosts for the time. [`Answer::ClocksCompared`] follows.
     pub fn compare_clocks(&mut self, request: u64, now: Now) {
         self.inquiries.ask_clocks(request, self.group, self.outbox, now.instant);
     }
 
-    /// Takes the answer to [`Output::ExamineHost`].
+    /// Takes the answer to [`AppAction::ExamineHost`].
     pub fn handle_host_report(&mut self, report: HostReport) {
         self.inquiries.handle_report(report, self.outbox);
     }
 
-    /// Finds out why the highest rank does not lead, unless it does. [`Output::LeadExplained`] follows.
+    /// Finds out why the highest rank does not lead, unless it does. [`Answer::LeadExplained`] follows.
     pub fn explain_lead(&mut self, request: u64, now: Now) {
         self.inquiries.ask_lead(request, self.work, self.group, self.outbox, now.instant);
     }

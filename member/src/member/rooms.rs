@@ -5,7 +5,7 @@ use group::{Message, Name, Now};
 use overlay::PeerId;
 
 use super::Member;
-use crate::output::Output;
+use crate::output::{Answer, Output};
 
 impl Member {
     /// Creates or changes a room, for this member or for a moderator whose role the caller has checked.
@@ -25,7 +25,7 @@ impl Member {
     }
 
     /// Gives a new `body` to a message, which is the latest [version](chat::Chat::versions) that the driver has found.
-    /// [`Output::Edited`] follows within 5 s.
+    /// [`Answer::Edited`] follows within 5 s.
     pub fn edit(
         &mut self,
         request: u64,
@@ -42,7 +42,7 @@ impl Member {
         // The chat's actions go out before the group's, so the fact about a correction precedes it.
         match chat.get_mut().begin_edit(Person::of(author), message, annotation, body, send, now.instant) {
             Ok(correction) => edits.watch(Some(request), correction, durability, now.instant),
-            Err(error) => outbox.push_back(Output::Edited(request, Err(error))),
+            Err(error) => outbox.push_back(Output::Answer(request, Answer::Edited(Err(error)))),
         }
     }
 }

@@ -7,14 +7,14 @@ use group::service::{RunKey, RunName, RunState};
 use history::MessageId;
 
 use super::Member;
-use crate::output::Output;
+use crate::output::{Answer, Output};
 use crate::verdict::{ClaimError, MissedRun, RunDetails};
 
 impl Member {
-    /// Claims a key. [`Output::Claimed`] follows within the [`confirm_timeout`](crate::confirm_timeout).
+    /// Claims a key. [`Answer::Claimed`] follows within the [`confirm_timeout`](crate::confirm_timeout).
     pub fn claim(&mut self, request: u64, key: RunKey, now: Now) {
         if let Err(error) = self.claims.claim(request, key, None, Duration::ZERO, &self.group, now) {
-            self.outbox.push_back(Output::Claimed(request, Err(error)));
+            self.outbox.push_back(Output::Answer(request, Answer::Claimed(Err(error))));
         }
     }
 
@@ -26,7 +26,7 @@ impl Member {
     /// Like [`claim_named`](Self::claim_named), but waits this long for a verdict, up to an hour.
     pub fn claim_waiting(&mut self, request: u64, name: RunName, wait: Duration, now: Now) {
         if let Err(error) = self.claims.claim(request, name.key(), Some(name), wait, &self.group, now) {
-            self.outbox.push_back(Output::Claimed(request, Err(error)));
+            self.outbox.push_back(Output::Answer(request, Answer::Claimed(Err(error))));
         }
     }
 
@@ -36,10 +36,10 @@ impl Member {
         self.claims.resume(request, name, claim, &mut self.group, now)
     }
 
-    /// Asks for the once-keys on record. [`Output::Runs`] follows within 3 s.
+    /// Asks for the once-keys on record. [`Answer::Runs`] follows within 3 s.
     pub fn list_runs(&mut self, request: u64, now: Now) {
         if let Err(error) = self.claims.list(request, &mut self.group, now) {
-            self.outbox.push_back(Output::Runs(request, Err(error)));
+            self.outbox.push_back(Output::Answer(request, Answer::Runs(Err(error))));
         }
     }
 
@@ -67,13 +67,13 @@ impl Member {
     }
 
     /// Records how the run of a claim has ended; without a state it never began, and the key is free again. If there is a
-    /// `request`, [`Output::RunEnded`] follows. Nothing happens to a claim that has failed or has ended already.
+    /// `request`, [`Answer::RunEnded`] follows. Nothing happens to a claim that has failed or has ended already.
     pub fn end_run(&mut self, claim: u64, state: Option<RunState>, request: Option<u64>) {
         self.claims.end(claim, state, request);
     }
 
     /// Records that a caller could not start the run of a key, and withdraws the `claim` that it has won through an
-    /// earlier process, if any. [`Output::RunEnded`] confirms that.
+    /// earlier process, if any. [`Answer::RunEnded`] confirms that.
     ///
     /// # Errors
     ///

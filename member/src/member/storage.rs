@@ -12,7 +12,7 @@ use crate::barrier::Barrier;
 use crate::durability::{Change, Durability};
 use crate::output::Outbox;
 #[cfg(doc)]
-use crate::output::Output;
+use crate::output::{Answer, AppAction, DiskAction};
 use crate::state::{Image, Outcome, Replica, Snapshot};
 
 impl Member {
@@ -30,7 +30,7 @@ impl Member {
     }
 
     /// Takes the state of the disk: at the start, and whenever a write may have begun or ended. Returns true if there may
-    /// be new outputs. Only a driver that calls this gets [`Output::ProbeDisk`].
+    /// be new outputs. Only a driver that calls this gets [`DiskAction::Probe`].
     pub fn handle_disk(&mut self, sample: DiskSample, now: Now) -> bool {
         self.group.handle_disk_sample(sample, now)
     }
@@ -44,7 +44,7 @@ impl Member {
         is_news
     }
 
-    /// Takes the outcome of the last [`Output::State`].
+    /// Takes the outcome of the last [`AppAction::State`].
     pub fn handle_outcome(&mut self, mut outcome: Outcome, now: Now) {
         if let Outcome::Stopped(reason) = outcome {
             return self.group.handle_machine_fault(reason, now);
@@ -75,7 +75,7 @@ impl Member {
         }
     }
 
-    /// Takes the answer to [`Output::MeasureLog`]: the bytes `used`, and the part of the log that is beyond the limit,
+    /// Takes the answer to [`DiskAction::MeasureLog`]: the bytes `used`, and the part of the log that is beyond the limit,
     /// as its last index and whether it has entries of the application.
     ///
     /// Returns true if the driver must delete that part, and then call [`handle_deleted`](Self::handle_deleted).
@@ -97,7 +97,7 @@ impl Member {
         }
     }
 
-    /// Notes that the disk has carried out the last [`Output::Erase`], or that this has failed.
+    /// Notes that the disk has carried out the last [`DiskAction::Erase`], or that this has failed.
     pub fn handle_erased(&mut self, is_done: bool, now: Now) {
         self.erasure.handle_erased(is_done, now.instant);
     }
@@ -107,12 +107,12 @@ impl Member {
         self.erasure.is_unfinished()
     }
 
-    /// Waits until a message would survive the death of this member. [`Output::MessageSettled`] follows.
+    /// Waits until a message would survive the death of this member. [`Answer::MessageSettled`] follows.
     pub fn settle_message(&mut self, request: u64, message: MessageId, now: Now) {
         self.durability.watch_said(request, message, now.instant);
     }
 
-    /// Takes the barrier of an [`Output::Flush`] back. `is_stored` is false if the disk has failed to get that far.
+    /// Takes the barrier of a [`DiskAction::Flush`] back. `is_stored` is false if the disk has failed to get that far.
     pub fn handle_flushed(&mut self, barrier: Barrier, is_stored: bool, now: Now) {
         match barrier {
             Barrier::Message { ticket } | Barrier::Change { ticket } => {
@@ -139,7 +139,7 @@ impl Member {
 
 impl Changes<'_> {
     /// Waits for changes of the chat to be stored, and a moment for them to spread. Without receipts, it judges all changes
-    /// so far. [`Output::Settled`] follows.
+    /// so far. [`Answer::Settled`] follows.
     pub fn settle(&mut self, request: u64, receipts: Vec<Receipt>, now: Now) {
         self.durability.watch_change(request, Change::Shared(receipts), now.instant);
     }

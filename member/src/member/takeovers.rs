@@ -29,7 +29,7 @@ impl Member {
         LostVoters { takeovers: &mut self.takeovers, given_up, chat: self.chat.get_mut(), group: &mut self.group }
     }
 
-    /// Takes the answer to [`Output::ReadPresence`](crate::Output::ReadPresence): the presence files of all members
+    /// Takes the answer to [`FileAction::ReadPresence`](crate::FileAction::ReadPresence): the presence files of all members
     /// with this group's name, or `None` if any could not be read.
     pub fn handle_presence(&mut self, found: Option<Vec<Found>>, now: Now) {
         self.healing.handle_files(found, &mut self.group, &mut self.outbox, now);
@@ -60,13 +60,13 @@ impl LostVoters<'_> {
     }
 
     /// Has the leader take over without the named voters, which must be exactly the missing ones.
-    /// [`TakenOver`](crate::Output::TakenOver) follows within 20 s.
+    /// [`TakenOver`](crate::Answer::TakenOver) follows within 20 s.
     pub fn request_takeover(&mut self, request: u64, lost: Vec<String>, now: Now) {
         self.takeovers.take_over(request, lost, now.instant);
     }
 
     /// Removes an absent member, and has the leader take over if every missing voter is then removed.
-    /// [`GivenUp`](crate::Output::GivenUp) follows within 15 s.
+    /// [`GivenUp`](crate::Answer::GivenUp) follows within 15 s.
     pub fn remove_lost(&mut self, request: u64, lost: LostMember, now: Now) {
         self.takeovers.remove(request, lost, self.group, now);
     }

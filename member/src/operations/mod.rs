@@ -13,7 +13,7 @@ pub(crate) use self::upgrade::Upgrade;
 pub(crate) use self::voters::{VoterChange, has_passed};
 use crate::backfill::Backfill;
 use crate::catch_up::CatchUp;
-use crate::output::{Outbox, Output};
+use crate::output::{Answer, Outbox, Output};
 use crate::work::Work;
 
 /// The operations under way, each with the number of its request. Each ends by a deadline.
@@ -49,22 +49,16 @@ impl Operations {
         let mut has_worked = false;
         self.0.retain_mut(|(request, operation)| {
             let verdict = match operation {
-                Operation::CatchUp(wait) => {
-                    wait.poll_whole(backfill, group, now.instant).map(|index| Output::CaughtUp(*request, index))
-                }
-                Operation::Handover(handover) => {
-                    handover.poll(work, group, now.instant).map(|verdict| Output::HandedOver(*request, verdict))
-                }
-                Operation::Upgrade(upgrade) => {
-                    upgrade.verdict(group, now.instant).map(|verdict| Output::Upgraded(*request, verdict))
-                }
+                Operation::CatchUp(wait) => wait.poll_whole(backfill, group, now.instant).map(Answer::CaughtUp),
+                Operation::Handover(handover) => handover.poll(work, group, now.instant).map(Answer::HandedOver),
+                Operation::Upgrade(upgrade) => upgrade.verdict(group, now.instant).map(Answer::Upgraded),
                 Operation::Voters(change) => {
                     has_worked |= change.advance(group, now);
-                    change.verdict().map(|verdict| Output::VotersChanged(*request, verdict))
+                    change.verdict().map(Answer::VotersChanged)
                 }
             };
             let Some(verdict) = verdict else { return true };
-            outbox.push_back(verdict);
+            outbox.push_back(Output::Answer(*request, verdict));
             has_worked = true;
             false
         });

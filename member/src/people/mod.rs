@@ -31,7 +31,7 @@ use self::outgoing::{Attempt, Outgoing};
 use self::paging::Paging;
 use crate::board::{Missed, Row};
 use crate::call::{Call, CallId};
-use crate::output::{Outbox, Output};
+use crate::output::{AppAction, Outbox, Output};
 use crate::personal::{Entry, EntryState, Report};
 use crate::reports::PagerOptions;
 use crate::setup::Setup;
@@ -101,7 +101,7 @@ impl People {
         match output {
             Output::Update(Update::Kept(kept)) => self.handle_kept(kept, cx),
             // The guests have changed, or the members that serve a web page and so can hold their records.
-            Output::Guests(_) | Output::Update(Update::Pages) => {
+            Output::App(AppAction::Guests(_)) | Output::Update(Update::Pages) => {
                 self.devices.review_all();
                 self.deposits.handle_keepers(&self.devices, cx);
             }
@@ -111,7 +111,7 @@ impl People {
             // Messages were left out, and any calls in them too.
             Output::Update(Update::Omitted(_)) => self.paging.report_loss(cx),
             // Without a paging command, the events are not worth cloning.
-            Output::Group(group::Output::News(news)) if self.paging.is_active() => {
+            Output::News(news) if self.paging.is_active() => {
                 for event in news.clone() {
                     match event {
                         Event::Message(message) => self.paging.handle_message(&message, &Annotation::default(), cx),
@@ -178,7 +178,7 @@ impl People {
         self.paging.handle_missed(missed, cx);
     }
 
-    /// Takes the driver's answer to [`Output::FindMessage`].
+    /// Takes the driver's answer to [`AppAction::FindMessage`].
     pub(crate) fn handle_found(&mut self, id: MessageId, message: Option<&Message>) {
         self.paging.handle_found(id, message);
     }
@@ -199,7 +199,7 @@ impl People {
         self.devices.handle_synced(is_on_disk, cx);
     }
 
-    /// Takes the outcome of an [`Output::Page`].
+    /// Takes the outcome of an [`AppAction::Page`].
     pub(crate) fn handle_paged(&mut self, id: CallId, has_succeeded: bool, cx: &mut Context<'_>) {
         self.paging.handle_paged(id, has_succeeded, cx);
     }

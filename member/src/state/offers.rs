@@ -60,7 +60,7 @@ impl Offers {
         self.awaited = self.peers.clone();
         self.received = Vec::new();
         let request = encode(self.number, Some(Request::Offer(index)));
-        outbox.push_back(Output::Send(self.peers.iter().copied().collect(), TAG_STATE_REQUEST, request));
+        outbox.push_back(Output::envelope(self.peers.iter().copied().collect(), TAG_STATE_REQUEST, request));
     }
 
     /// Returns the first offer that belongs to the history with this gap.
@@ -81,7 +81,7 @@ impl Offers {
     pub(super) fn answer(&mut self, saved: Snapshot, outbox: &mut Outbox) {
         while let Some((peer, (number, index))) = self.incoming.pop_first() {
             let offer = (index <= saved.position.index()).then_some(saved);
-            outbox.push_back(Output::Send(vec![peer], TAG_ANSWER, encode(number, offer)));
+            outbox.push_back(Output::envelope(vec![peer], TAG_ANSWER, encode(number, offer)));
         }
     }
 

@@ -10,7 +10,7 @@ use tracing::{info, warn};
 
 use super::offers::Offers;
 use super::watchdog::Watchdog;
-use crate::output::{Outbox, Output};
+use crate::output::{AppAction, Outbox, Output};
 use crate::task::{Outcome, Snapshot, Task};
 
 /// The pause after a snapshot could not be saved or fetched, or the log could not be read.
@@ -255,7 +255,7 @@ impl Replica {
             // Locks would expire while a slow disk writes a snapshot.
             Phase::Writing(_) if self.is_keyspace && self.is_complete => match self.applied.next(group.history().log())
             {
-                Some(Next::Entries(excerpt)) => outbox.push_back(Output::State(Task::Apply(excerpt))),
+                Some(Next::Entries(excerpt)) => outbox.push_back(Output::App(AppAction::State(Task::Apply(excerpt)))),
                 _ => return false,
             },
             Phase::Applying | Phase::Seeking(..) | Phase::Reading(..) | Phase::Saving(_) | Phase::Writing(_) => {
@@ -312,14 +312,14 @@ impl Replica {
     fn begin(&mut self, phase: Phase, task: Task, outbox: &mut Outbox) {
         self.phase = phase;
         self.watchdog.handle_task(&task);
-        outbox.push_back(Output::State(task));
+        outbox.push_back(Output::App(AppAction::State(task)));
     }
 
     /// Tells the group what the snapshot covers, and whether the stored log goes on from there.
     fn report(&mut self, is_complete: bool, group: &mut Group, outbox: &mut Outbox, now: Now) {
         let is_complete = is_complete && !self.applied.has_diverged(group.history().log());
         self.is_complete = is_complete;
-        outbox.push_back(Output::State(Task::RefuseReads(!is_complete)));
+        outbox.push_back(Output::App(AppAction::State(Task::RefuseReads(!is_complete))));
         group.handle_state(self.saved.position.index(), is_complete, now);
     }
 

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use group::{Group, Now};
 
 use crate::group_commit::{GroupCommit, Waiting};
-use crate::output::{Outbox, Output};
+use crate::output::{AppAction, Outbox, Output};
 
 /// The longest wait for a quorum, or for room in the backlog.
 pub const QUORUM_TIMEOUT: Duration = Duration::from_secs(5);
@@ -54,7 +54,7 @@ impl Requests {
                 break;
             }
             self.reads.pop_front();
-            outbox.push_back(Output::ReadIndex(request, index));
+            outbox.push_back(Output::App(AppAction::ReadIndex(request, index)));
         }
         let waiting =
             self.writes.front().map(|oldest| Waiting { count: self.writes.len(), since: oldest.0 - QUORUM_TIMEOUT });
@@ -67,7 +67,7 @@ impl Requests {
             }
             let id = may_append.then(|| group.append(*kind, bytes.clone(), now).ok()).flatten();
             id.into_iter().for_each(|id| self.batch.handle_sent(id));
-            outbox.push_back(Output::Submitted(*request, id));
+            outbox.push_back(Output::App(AppAction::Submitted(*request, id)));
             self.writes.pop_front();
         }
         before < outbox.len()

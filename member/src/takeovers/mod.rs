@@ -39,7 +39,7 @@ pub(crate) use self::target::find_lost;
 use crate::envelope::TAG_TAKEOVER;
 use crate::healing::GivenUp;
 pub use crate::lost::{GiveUpError, NotLost, TakenOver};
-use crate::output::{Outbox, Output};
+use crate::output::{Answer, Outbox, Output};
 use crate::rpc::{Requester, Rpc};
 
 /// This member's own commands, and its service to the others while it leads.
@@ -145,10 +145,11 @@ impl Takeovers {
                         Err(error) => info!(reason = ?error, "giving up lost voters has failed"),
                     }
                     self.attempts.remove(&number);
-                    outbox.push_back(match self.before.remove(&number) {
-                        Some(before) => Output::TakenOver(number, before.judge(verdict, group, now.wall)),
-                        None => Output::GivenUp(number, verdict),
-                    });
+                    let answer = match self.before.remove(&number) {
+                        Some(before) => Answer::TakenOver(before.judge(verdict, group, now.wall)),
+                        None => Answer::GivenUp(verdict),
+                    };
+                    outbox.push_back(Output::Answer(number, answer));
                 }
             }
             return true;
@@ -171,14 +172,14 @@ impl Takeovers {
         if let Some(kept_through) = given_up.kept_without(&command.names, group) {
             let last_write = named::last_write(kept_through, group, now.wall);
             let taken_over = TakenOver { has_quorum: true, was_automatic: true, kept_through, last_write };
-            outbox.push_back(Output::TakenOver(number, Ok(taken_over)));
+            outbox.push_back(Output::Answer(number, Answer::TakenOver(Ok(taken_over))));
         } else {
             match command.check(group) {
                 Ok(lost) => {
                     self.before.insert(number, Before::new(group));
                     self.give_up(number, lost, now.instant);
                 }
-                Err(refusal) => outbox.push_back(Output::TakenOver(number, Err(refusal))),
+                Err(refusal) => outbox.push_back(Output::Answer(number, Answer::TakenOver(Err(refusal)))),
             }
         }
         self.unchecked.remove(&number);

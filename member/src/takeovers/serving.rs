@@ -8,7 +8,7 @@ use overlay::PeerId;
 use tracing::info;
 
 use super::message::{Answer, Request, TICKET_LIFETIME};
-use crate::output::{Outbox, Output};
+use crate::output::{Observation, Outbox, Output};
 
 /// How long a takeover runs before a request may begin another. It waits for silent members for 2 s.
 const UNDISTURBED: Duration = Duration::from_secs(5);
@@ -78,7 +78,7 @@ impl Server {
                 info!(by = %group.name_of(from), ?missing, "giving up lost voters");
                 self.state = State::TakingOver { until: now.instant + UNDISTURBED };
                 chat.handle_takeover(now);
-                outbox.push_back(Output::TakeoverBegun);
+                outbox.push_back(Output::Observation(Observation::TakeoverBegun));
                 Answer::Wait
             }
             Err(TakeoverError::Unable(refusal)) => Answer::Refused(refusal),

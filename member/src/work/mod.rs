@@ -48,7 +48,7 @@ use self::watch::Watch;
 pub use crate::check::{CheckKind, CheckRun};
 use crate::envelope::{self, TAG_WORK};
 use crate::guards::{Guards, LeaseState};
-use crate::output::{Outbox, Output};
+use crate::output::{Answer, AppAction, Outbox, Output};
 
 /// The time after which an unchanged candidacy is sent again, because a member that relays it may lose it.
 const REFRESH: Duration = Duration::from_secs(5);
@@ -179,11 +179,11 @@ impl Work {
     pub(crate) fn poll(&mut self, guards: &Guards, group: &mut Group, outbox: &mut Outbox, now: Now) -> bool {
         self.own.review(guards, group, now);
         if !self.own.has_finished {
-            outbox.extend(self.awaiting_rerun.take().map(Output::RerunJob));
+            outbox.extend(self.awaiting_rerun.take().map(|request| Output::Answer(request, Answer::RerunJob)));
         }
         // A candidacy is sent ahead of the handover that it causes, so the latest one has the reason.
         group.explain_handover(|former| Some(self.peers.last_of(former)?.trouble()?.to_owned()));
-        outbox.extend(self.own.poll_check(now.instant).map(Output::Check));
+        outbox.extend(self.own.poll_check(now.instant).map(|run| Output::App(AppAction::Check(run))));
         self.wake_at = self.own.next_change(now.instant);
 
         let has_fixed_voters = group.charter().is_some();

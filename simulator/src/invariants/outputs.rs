@@ -4,8 +4,9 @@ use std::collections::VecDeque;
 use std::time::Instant;
 
 use chat::{KeptState, Update};
-use group::{AllowError, Direct, Event, Message, Output, Private, RemoveError, UserRefusal};
+use group::{AllowError, Direct, Event, Message, Private, RemoveError, UserRefusal};
 use history::{Entry, Index, Log, MessageId, Session};
+use member::{Answer, AppAction, Membership, Observation, Output, RequestNumber};
 use overlay::PeerId;
 
 use super::erasure::is_erased;
@@ -13,55 +14,52 @@ use super::in_place::Place;
 use super::{Invariants, Verdict, fences};
 
 impl Invariants {
-    /// Checks an output of a process.
+    /// Checks an output of a member. The rules of the group also hold for the events that the chat hides.
     ///
     /// # Errors
     ///
-    /// A report does not fit an earlier one.
+    /// It does not fit an earlier one.
     pub fn hear(&mut self, run: u32, log: &Log<PeerId>, output: &Output, now: Instant) -> Verdict {
         match output {
+            Output::App(action) => self.hear_action(run, log, action, now),
             Output::News(news) => news.clone().try_for_each(|event| self.hear_shown(run, log, &event, now)),
-            Output::Admitted(members) => self.owners.admitted(run, members),
-            Output::Refused(_) => self.owners.me(run).map_or(Ok(()), |me| self.names.check_refused(me)),
-            Output::User(user, Ok(name)) => self.names.check_seated(*user, name),
-            Output::Delivered(id, delivered) => self.hear_outcome(*id, *delivered, now),
-            Output::Members(id, answer) => self.requests.note_answer(*id, answer.is_ok()),
-            Output::Calculated(id, answer) => self.requests.note_answer(*id, answer.is_ok()),
-            Output::Requested(id, answer) => self.requests.note_answer(*id, answer.is_ok()),
-            Output::Proposed(id, answer) => self.requests.note_answer(*id, answer.is_ok()),
-            Output::Voted(id, answer) => self.requests.note_answer(*id, answer.is_ok()),
-            Output::Renamed(id, answer) => {
-                self.coverage.wishes += u64::from(answer.is_ok());
-                self.requests.note_answer(*id, *answer != Err(UserRefusal::NoLeader))
+            Output::Update(update) => self.hear_update(run, log, update, now),
+            Output::Answer(request, answer) => self.hear_answer(*request, answer),
+            Output::Membership(Membership::Admitted(members)) => self.owners.admitted(run, members),
+            Output::Membership(Membership::Refused(_)) => {
+                self.owners.me(run).map_or(Ok(()), |me| self.names.check_refused(me))
             }
-            Output::Removed(id, answer) => {
-                self.coverage.removals += u64::from(answer.is_ok());
-                self.requests.note_answer(*id, !matches!(answer, Err(RemoveError::Leader(_) | RemoveError::NoQuorum)))
-            }
-            Output::Allowed(id, answer) => {
-                self.coverage.allowed += u64::from(answer.is_ok());
-                self.requests.note_answer(*id, !matches!(answer, Err(AllowError::Leader(_))))
-            }
-            Output::Execute(task) => {
+            Output::Observation(observation) => self.hear_observation(run, log, observation, now),
+            Output::Net(_) | Output::Disk(_) | Output::File(_) | Output::Membership(_) => Ok(()),
+        }
+    }
+
+    fn hear_action(&mut self, run: u32, log: &Log<PeerId>, action: &AppAction, now: Instant) -> Verdict {
+        match action {
+            AppAction::User(user, Ok(name)) => self.names.check_seated(*user, name),
+            AppAction::Delivery { message, is_delivered } => self.hear_outcome(*message, *is_delivered, now),
+            AppAction::Execute(task) => {
                 self.requests.executions += 1;
                 let settled = if self.spread.is_lossy() { fences::SETTLED_WITH_LOSS } else { fences::SETTLED };
                 let in_reach = self.spread.reached_since(run, now, settled);
                 self.fences.note_given(task.ballot, &in_reach, now)?;
                 self.proposals.note_begun(run, task)
             }
+            AppAction::Replicated { upload, copies } => self.copies.note_reported(*upload, *copies),
+            AppAction::Submitted(request, id) => self.requests.note_answer(*request, id.is_some()),
+            AppAction::ReadIndex(request, index) => {
+                // A read that waits for an undecided takeover is served in the history that this begins.
+                let history = if Some(log.decided()) < *index { log.accepted_regime() } else { log.regime() };
+                index.map_or(Ok(()), |index| self.services.check_read(*request, history, index))?;
+                self.requests.note_answer(*request, index.is_some())
+            }
             _ => Ok(()),
         }
     }
 
-    /// Checks an output of a member. The rules of the group also hold for the events that the chat hides.
-    ///
-    /// # Errors
-    ///
-    /// It does not fit an earlier one.
-    pub fn hear_member(&mut self, run: u32, log: &Log<PeerId>, output: &member::Output, now: Instant) -> Verdict {
-        match output {
-            member::Output::Group(output) => self.hear(run, log, output, now),
-            member::Output::Update(Update::Annotated(message, annotation)) => {
+    fn hear_update(&mut self, run: u32, log: &Log<PeerId>, update: &Update, now: Instant) -> Verdict {
+        match update {
+            Update::Annotated(message, annotation) => {
                 self.rooms.note_shown(run, message.id);
                 if self.authors.note_if_announced(message, annotation) {
                     self.once.note_said(message.id);
@@ -69,11 +67,63 @@ impl Invariants {
                 }
                 self.hear_shown(run, log, &Event::Message(message.clone()), now)
             }
-            member::Output::Update(Update::Moving(event)) => {
+            Update::Moving(event) => {
                 self.coverage.moving += 1;
                 self.hear_shown(run, log, event, now)
             }
-            member::Output::Hidden(event) => {
+            Update::Retracted(id) => {
+                self.archive.note_retracted(*id);
+                self.retractions.note_time(run, *id, now);
+                self.retractions.note_reported(run, *id)
+            }
+            Update::Omitted(count) => {
+                self.coverage.omitted += 1;
+                self.retractions.note_omitted(run, *count);
+                Ok(())
+            }
+            Update::Kept(kept) if kept.state == KeptState::Delivered => {
+                self.coverage.mail += 1;
+                self.people.note_delivered(kept.id).unwrap_or_else(|| self.mailbox.note_delivered(kept.id))
+            }
+            Update::Kept(kept) if kept.state == KeptState::Expired => {
+                self.mailbox.note_expired(kept.id).map_or(Ok(()), |person| self.revocations.note_given_up(run, person))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn hear_answer(&mut self, request: RequestNumber, answer: &Answer) -> Verdict {
+        match answer {
+            Answer::Members(answer) => self.requests.note_answer(request, answer.is_ok()),
+            Answer::Calculated(answer) => self.requests.note_answer(request, answer.is_ok()),
+            Answer::Requested(answer) => self.requests.note_answer(request, answer.is_ok()),
+            Answer::Proposed(answer) => self.requests.note_answer(request, answer.is_ok()),
+            Answer::Voted(answer) => self.requests.note_answer(request, answer.is_ok()),
+            Answer::Renamed(answer) => {
+                self.coverage.wishes += u64::from(answer.is_ok());
+                self.requests.note_answer(request, *answer != Err(UserRefusal::NoLeader))
+            }
+            Answer::Removed(answer) => {
+                self.coverage.removals += u64::from(answer.is_ok());
+                self.requests
+                    .note_answer(request, !matches!(answer, Err(RemoveError::Leader(_) | RemoveError::NoQuorum)))
+            }
+            Answer::Allowed(answer) => {
+                self.coverage.allowed += u64::from(answer.is_ok());
+                self.requests.note_answer(request, !matches!(answer, Err(AllowError::Leader(_))))
+            }
+            Answer::VotersChanged(verdict) => self.voters.note_verdict(request, verdict),
+            Answer::GivenUp(verdict) => self.lost.note_verdict(request, verdict),
+            Answer::TakenOver(verdict) => self.lost.note_verdict(request, &verdict.clone().map(drop)),
+            Answer::Claimed(verdict) => self.requests.note_answer(request, verdict.is_ok()),
+            Answer::Keyspace(answer) => self.requests.note_answer(request, answer.is_ok()),
+            _ => Ok(()),
+        }
+    }
+
+    fn hear_observation(&mut self, run: u32, log: &Log<PeerId>, observation: &Observation, now: Instant) -> Verdict {
+        match observation {
+            Observation::Hidden(event) => {
                 if let Event::Message(message) = event {
                     self.coverage.hidden += 1;
                     self.retractions.note_hidden(run, message.id)?;
@@ -81,45 +131,15 @@ impl Invariants {
                 self.hear_unless_held(run, log, event, now)
             }
             // The log may have changed by the time that it comes again, so it is compared with the log now.
-            member::Output::Held(event) => {
+            Observation::Held(event) => {
                 self.held.entry(run).or_default().push_back(event.clone());
                 self.hear_event(run, log, event, now)
             }
-            member::Output::Update(Update::Retracted(id)) => {
-                self.archive.note_retracted(*id);
-                self.retractions.note_time(run, *id, now);
-                self.retractions.note_reported(run, *id)
-            }
-            member::Output::Update(Update::Omitted(count)) => {
-                self.coverage.omitted += 1;
-                self.retractions.note_omitted(run, *count);
-                Ok(())
-            }
-            member::Output::Update(Update::Kept(kept)) if kept.state == KeptState::Delivered => {
-                self.coverage.mail += 1;
-                self.people.note_delivered(kept.id).unwrap_or_else(|| self.mailbox.note_delivered(kept.id))
-            }
-            member::Output::Update(Update::Kept(kept)) if kept.state == KeptState::Expired => {
-                self.mailbox.note_expired(kept.id).map_or(Ok(()), |person| self.revocations.note_given_up(run, person))
-            }
-            member::Output::VotersChanged(request, verdict) => self.voters.note_verdict(*request, verdict),
-            member::Output::GivenUp(request, verdict) => self.lost.note_verdict(*request, verdict),
-            member::Output::TakenOver(request, verdict) => self.lost.note_verdict(*request, &verdict.clone().map(drop)),
-            member::Output::TakeoverBegun => {
+            Observation::TakeoverBegun => {
                 self.logs.histories.note_takeover(log.me());
                 self.lost.check_takeover(now)
             }
-            member::Output::Replicated(upload, copies) => self.copies.note_reported(*upload, *copies),
-            member::Output::Claimed(request, verdict) => self.requests.note_answer(*request, verdict.is_ok()),
-            member::Output::Answered(request, answer) => self.requests.note_answer(*request, answer.is_ok()),
-            member::Output::Submitted(request, id) => self.requests.note_answer(*request, id.is_some()),
-            member::Output::ReadIndex(request, index) => {
-                // A read that waits for an undecided takeover is served in the history that this begins.
-                let history = if Some(log.decided()) < *index { log.accepted_regime() } else { log.regime() };
-                index.map_or(Ok(()), |index| self.services.check_read(*request, history, index))?;
-                self.requests.note_answer(*request, index.is_some())
-            }
-            _ => Ok(()),
+            Observation::AlertPosted(..) | Observation::HealingBegun => Ok(()),
         }
     }
 

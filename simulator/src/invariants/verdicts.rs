@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use chat::Person;
-use member::Output;
+use member::Answer;
 use member::reports::{Settlement, Storage};
 
 use super::Verdict;
@@ -12,7 +12,7 @@ use super::Verdict;
 #[derive(Debug, Default)]
 pub struct Verdicts {
     revocations: BTreeMap<u64, Person>,
-    answers: BTreeMap<u64, Output>,
+    answers: BTreeMap<u64, Answer>,
 }
 
 impl Verdicts {
@@ -32,7 +32,7 @@ impl Verdicts {
         settlement: &Settlement,
         is_stored: impl Fn(Person) -> bool,
     ) -> Verdict {
-        self.note(request, Output::Settled(request, settlement.clone()));
+        self.note(request, Answer::Settled(settlement.clone()));
         let guest = self.revocations[&request];
         if settlement.storage == Storage::Disk && !is_stored(guest) {
             return Err(format!("lasting revocation: that of {guest} is reported as stored, but no disk has it"));
@@ -41,12 +41,12 @@ impl Verdicts {
     }
 
     /// Notes any other answer.
-    pub fn note(&mut self, request: u64, answer: Output) {
+    pub fn note(&mut self, request: u64, answer: Answer) {
         self.answers.insert(request, answer);
     }
 
     /// Returns the answer to a request, once there is one.
-    pub fn answer(&self, request: u64) -> Option<&Output> {
+    pub fn answer(&self, request: u64) -> Option<&Answer> {
         self.answers.get(&request)
     }
 }

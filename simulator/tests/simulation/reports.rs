@@ -1,7 +1,7 @@
 //! A member's verdicts are true, and come in time.
 
 use member::reports::{HostAnswer, PassedOver, Storage};
-use member::{Member, Output};
+use member::{Answer, Member};
 use rand::rngs::SmallRng;
 use rand::{RngExt as _, SeedableRng as _};
 use simulator::sim::{Act, Chat, HostId, Identity, Mutation, Start, Whom, World};
@@ -104,7 +104,7 @@ fn play(seed: u64) {
 
 /// Returns how many of the other hosts have answered, and how many were silent.
 fn count_answers(world: &mut World, host: HostId) -> Option<(usize, usize)> {
-    let Output::HostsAnswered(_, answers) =
+    let Answer::HostsAnswered(answers) =
         world.inquire(host, |member, request, now| member.reports().ask_hosts(request, now))?
     else {
         unreachable!()
@@ -114,7 +114,7 @@ fn count_answers(world: &mut World, host: HostId) -> Option<(usize, usize)> {
 }
 
 fn passed_over(world: &mut World, host: HostId) -> Option<PassedOver> {
-    let Some(Output::LeadExplained(_, why)) =
+    let Some(Answer::LeadExplained(why)) =
         world.inquire(host, |member, request, now| member.reports().explain_lead(request, now))
     else {
         unreachable!()

@@ -46,7 +46,7 @@ use crate::barrier::Barrier;
 use crate::envelope::{self, TAG_DEVICES};
 use crate::fixed_voters::FixedVoters;
 use crate::holdback;
-use crate::output::Output;
+use crate::output::{DiskAction, Output};
 use crate::personal::{Changes, Device, Entry, EntryState, Marks, Report};
 use crate::setup::Setup;
 
@@ -124,7 +124,7 @@ impl Devices {
         }
     }
 
-    /// Finds out whether a guest should move to this member. [`Output::Placed`] has the answer.
+    /// Finds out whether a guest should move to this member. [`Answer::Placed`](crate::Answer::Placed) has the answer.
     pub(crate) fn place(&mut self, request: u64, person: Person, now: Instant) {
         let (replica, _) = self.table.open(person);
         replica.request_placement(request, now);
@@ -273,12 +273,12 @@ impl Devices {
         }
         // The rows must reach the driver before the sync that is to cover them.
         if !self.table.log.rows.is_empty() {
-            cx.outbox.push_back(Output::Store(std::mem::take(&mut self.table.log.rows)));
+            cx.outbox.push_back(Output::store(std::mem::take(&mut self.table.log.rows)));
         }
         if needs_sync {
             self.syncing = std::mem::take(&mut self.unsynced);
             if self.has_disk {
-                cx.outbox.push_back(Output::Flush(Barrier::Devices));
+                cx.outbox.push_back(Output::Disk(DiskAction::Flush(Barrier::Devices)));
             } else {
                 self.handle_synced(false, cx);
             }

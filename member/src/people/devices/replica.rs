@@ -21,7 +21,7 @@ use super::owner::Owner;
 use super::record::{ChangeLog, Delta, PersonalRecord};
 use super::standby;
 use crate::envelope::{self, TAG_DEVICES};
-use crate::output::Output;
+use crate::output::{Answer, Output};
 use crate::people::context::Context;
 use crate::personal::{Device, EntryState};
 
@@ -75,7 +75,7 @@ struct PendingReceipt {
 /// The driver's question whether the guest of a device that has just connected should move here.
 #[derive(Clone, Debug)]
 struct Placement {
-    /// The number for the [`Output::Placed`] that answers it.
+    /// The number for the [`Answer::Placed`] that answers it.
     request: u64,
     asked_at: Instant,
 }
@@ -131,7 +131,7 @@ impl Replica {
     /// Tells the driver that the guest does not move here, whatever it has asked.
     pub(super) fn refuse_placements(&mut self, cx: &mut Context<'_>) {
         for placement in self.placements.drain(..) {
-            cx.outbox.push_back(Output::Placed(placement.request, false));
+            cx.outbox.push_back(Output::Answer(placement.request, Answer::Placed { is_here: false }));
         }
     }
 
@@ -356,7 +356,8 @@ impl Replica {
         // A home that does not answer in time keeps the guest.
         let is_decided = |it: &mut Placement| home != HomeState::Unknown || it.asked_at + PLACE_TIMEOUT <= now;
         for placement in self.placements.extract_if(.., is_decided) {
-            cx.outbox.push_back(Output::Placed(placement.request, home == HomeState::Vacant));
+            let is_here = home == HomeState::Vacant;
+            cx.outbox.push_back(Output::Answer(placement.request, Answer::Placed { is_here }));
         }
 
         wants_guest || !self.placements.is_empty()

@@ -22,7 +22,7 @@ use tracing::warn;
 
 use super::open_call::{OpenCall, Subject};
 use crate::call::{Call, CallId, OwnCall};
-use crate::output::{Outbox, Output};
+use crate::output::{AppAction, Outbox, Output};
 
 /// The kind of the rows with the accounts' calls. Each has the time of its last change, and the call unless
 /// that is closed.
@@ -218,13 +218,13 @@ impl Calls {
     /// Hands the changes to the driver.
     pub(super) fn flush(&mut self, outbox: &mut Outbox) {
         if !self.rows.is_empty() {
-            outbox.push_back(Output::Store(std::mem::take(&mut self.rows)));
+            outbox.push_back(Output::store(std::mem::take(&mut self.rows)));
         }
         if self.changes.is_empty() {
             return;
         }
         if self.is_owners {
-            outbox.extend(self.changes.drain(..).map(Output::OwnCall));
+            outbox.extend(self.changes.drain(..).map(|news| Output::App(AppAction::OwnCall(news))));
         } else {
             self.changes.clear();
         }

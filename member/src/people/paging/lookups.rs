@@ -2,7 +2,7 @@
 //!
 //! If Ben replies to a message of Ana's, she is paged although he does not mention her. But his reply has only the id
 //! of her message, which may be so old that it is only on the disk. This crate does no I/O, so it asks the driver with
-//! [`Output::FindMessage`], and the reply waits here until the answer comes or five seconds have passed. Waiting
+//! [`AppAction::FindMessage`], and the reply waits here until the answer comes or five seconds have passed. Waiting
 //! messages leave in the order in which they came. A message that needs nothing from the disk does not wait at all.
 
 use std::collections::{BTreeSet, VecDeque};
@@ -12,7 +12,7 @@ use chat::Annotation;
 use group::Message;
 use history::MessageId;
 
-use crate::output::Output;
+use crate::output::{AppAction, Output};
 use crate::people::context::Context;
 
 /// How long a message waits for the disk. After that, the people whom it mentions are paged in any case.
@@ -61,7 +61,7 @@ impl Lookups {
             return Some(thread);
         }
         for &id in &thread.missing {
-            cx.outbox.push_back(Output::FindMessage(id));
+            cx.outbox.push_back(Output::App(AppAction::FindMessage(id)));
         }
         self.waiting.push_back(Lookup { thread, deadline: cx.now.instant + TIMEOUT });
         None

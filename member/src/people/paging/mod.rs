@@ -60,7 +60,9 @@ use crate::board::{Missed, Row};
 use crate::call::{Call, CallId};
 use crate::chat_layer::Reading;
 use crate::envelope::{self, TAG_PAGING};
-use crate::output::{Outbox, Output};
+#[cfg(doc)]
+use crate::output::AppAction;
+use crate::output::{DiskAction, Outbox, Output};
 use crate::setup::Setup;
 
 /// The kind of the row with the time since which this member has had `--notify-person`.
@@ -197,7 +199,7 @@ impl Paging {
         }
     }
 
-    /// Takes the driver's answer to [`Output::FindMessage`].
+    /// Takes the driver's answer to [`AppAction::FindMessage`].
     pub(super) fn handle_found(&mut self, id: MessageId, message: Option<&group::Message>) {
         self.lookups.handle_found(id, message);
     }
@@ -240,7 +242,7 @@ impl Paging {
         }
     }
 
-    /// Takes the outcome of an [`Output::Page`].
+    /// Takes the outcome of an [`AppAction::Page`].
     pub(super) fn handle_paged(&mut self, id: CallId, has_succeeded: bool, cx: &mut Context<'_>) {
         if let Some(owner) = &mut self.owner
             && id.person == Person::of(cx.me())
@@ -410,7 +412,7 @@ fn update_stored_rows(setup: &Setup, outbox: &mut Outbox, now: Timestamp) -> Opt
         });
     }
     if !changes.is_empty() {
-        outbox.push_back(Output::Store(changes));
+        outbox.push_back(Output::store(changes));
     }
     since
 }

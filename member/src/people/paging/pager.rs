@@ -3,7 +3,7 @@
 //! A *call* asks for a page to one person about one message. For example, `@ana look` opens a call for Ana, which is
 //! due in ten seconds. While any call is open, the pager *ticks* once a second. It drops the calls that have become
 //! needless, asks the [`Scheduler`] which go next, and announces to the other pagers which calls it *claims*, so that
-//! only one of them pages her. If Ana has not read the message in time, it emits [`Output::Page`]. The driver runs the
+//! only one of them pages her. If Ana has not read the message in time, it emits [`AppAction::Page`]. The driver runs the
 //! command, and reports to [`Pager::handle_paged`]. A success closes the call, and after a failure it is tried again.
 //!
 //! A member has one pager for the accounts, and may have another for its *owner*, the person who runs it. The owner's
@@ -36,7 +36,7 @@ use super::sent::SentUpdates;
 use crate::board::View;
 use crate::call::{Call, CallId, OwnCall};
 use crate::holdback::has_facts;
-use crate::output::{Outbox, Output};
+use crate::output::{AppAction, Outbox, Output};
 use crate::people::context::Context;
 
 /// The time between two announcements of a pager's claims, and between two looks at the open calls.
@@ -206,7 +206,9 @@ impl Pager {
     /// Tells the driver that calls were given up or may have gone unseen, if this pager has a command.
     pub(super) fn report_loss(&self, outbox: &mut Outbox) {
         if self.since.is_some() {
-            outbox.push_back(if self.calls.is_owners { Output::OwnCall(OwnCall::Missed) } else { Output::CallsMissed });
+            let action =
+                if self.calls.is_owners { AppAction::OwnCall(OwnCall::Missed) } else { AppAction::CallsMissed };
+            outbox.push_back(Output::App(action));
         }
     }
 
@@ -313,7 +315,7 @@ impl Pager {
             if !self.calls.is_owners && guests.get(guests.current(call.id.person)).is_none() {
                 call.redact();
             }
-            outputs.push(Output::Page(call.into()));
+            outputs.push(Output::App(AppAction::Page(call.into())));
         }
         outputs
     }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use keyspace::Refusal;
-use member::Output;
+use member::Answer;
 use member::locks::{LockError, LockEvent, LockOptions, Request, Response};
 use overlay::PeerId;
 
@@ -104,7 +104,8 @@ impl Driver<'_> {
         self.invariants().locks.note_request(number, request.clone(), now);
         match (request, self.process.member().keyspace()) {
             (Request::Renew(id), Some(image)) if self.mutations.has(&Mutation::LocalRenewals) => {
-                self.carry_out(Output::Answered(number, Ok(Response::Renewed(image.keyspace.session(id).cloned()))));
+                let renewed = Response::Renewed(image.keyspace.session(id).cloned());
+                self.handle_answer_to(number, Answer::Keyspace(Ok(renewed)));
             }
             (request, _) => self.step_member(|member, now| member.ask_keyspace(number, request, now)),
         }

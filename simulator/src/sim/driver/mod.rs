@@ -3,6 +3,7 @@
 //! A driver can change only its own process. It affects the others through the network and the scheduler.
 
 mod alerts;
+mod answers;
 mod application;
 mod cron;
 mod erasure;
@@ -13,7 +14,6 @@ mod locks;
 mod outputs;
 mod people;
 mod removals;
-mod reports;
 mod rooms;
 mod transport;
 

@@ -3,10 +3,10 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use group::extension::Extension;
-use group::service::Duty;
+use chat::Update;
 use group::{Direct, Done};
-use member::{Barrier, Output};
+use member::reports::{HostReport, Lack};
+use member::{AppAction, Barrier, DiskAction, FileAction, Membership, NetAction, Observation, Output};
 
 use super::Driver;
 use crate::sim::disks::Job;
@@ -19,74 +19,92 @@ const REQUEST_TIME: Range<Duration> = Duration::ZERO..Duration::from_millis(400)
 
 impl Driver<'_> {
     pub(super) fn carry_out(&mut self, output: Output) {
-        let has_disk = self.disks.get(self.process.info.id).is_some();
         match output {
-            Output::Group(output) => return self.carry_out_for_group(output),
-            Output::Send(to, member::TAG_RENEWAL, content) => return self.send_renewal(to[0], &content),
-            Output::Send(to, chat::TAG_LATER_FACTS, content) => return self.send_later_facts(&to, content),
-            Output::Send(to, tag @ (member::TAG_DEVICES | group::tags::TAG_DEPOSITS), content) => {
-                return self.send_copy(to, tag, &content);
-            }
-            Output::Send(to, tag, content) => return self.send_envelope(&to, tag, &content),
-            Output::Duty(duty) => return self.carry_out_duty(duty),
-            Output::Check(run) => return self.begin_check(run),
-            Output::ReadDisplaced(read) => return self.submit(Job::ReadDisplaced(read)),
-            Output::Store(_) if self.mutations.has(&Mutation::UnstoredRecords) => return,
-            Output::Store(mut records) if self.mutations.has(&Mutation::UnstoredAlerts) => {
-                records.retain(|record| record.kind != chat::Record::ALERT || record.key.len() == 1);
-                return self.submit(Job::Records(records));
-            }
-            Output::Store(records) if has_disk => return self.submit(Job::Records(records)),
-            Output::Extension(Extension::Envelope(from, chat::TAG_FILE_REQUEST, content)) => {
-                self.check_passing("a file", from);
-                return self.serve_files(from, content);
-            }
-            Output::Store(_) | Output::Extension(_) => return,
-            Output::Erase(eraser) => return self.erase(eraser),
-            Output::ProbeDisk => return self.submit(Job::Probe),
-            Output::WritePresence(file) => return self.process.presence = Some(*file),
-            Output::ReadPresence => return self.read_presence(),
-            Output::HealingBegun => self.check_healing(),
-            Output::ListFiles => return self.list_files(),
-            Output::CheckFile(file) => return self.check_file(file),
-            Output::DescribeFile(message) => return self.describe_file(message),
-            Output::CopyFile(file, description) => return self.begin_extra_copy(file, description.size),
-            Output::DeleteFile(file) => self.delete_file(file),
-            Output::FindAuthor(request, message) => return self.find_author(request, message),
-            Output::Flush(barrier) => self.pass_barrier(barrier),
-            Output::AlertPosted(message, ref alert) => self.note_alert(message, alert),
-            Output::AlertAnswered(request, answer) => self.check_alert_answer(request, answer),
-            Output::Edited(_, Ok((correction, _))) => self.check_edit(correction),
-            Output::VotersChanged(..) => {
-                // This very step may have confirmed the change, which the observer has not seen yet.
-                let verdict = self.observer.check_voters(self.process, self.others, self.disks);
-                self.check(verdict);
-            }
-            Output::Guests(guests) => return self.follow_guests(guests),
-            Output::Update(chat::Update::Record(person)) => return self.refresh_tab(person),
-            Output::Page(ref call) => self.page(call),
-            // Other plans never ask for the open alerts, so these reads would only slow them down.
-            Output::ReadLog(_) if self.others.paging.is_none() => return,
-            Output::ReadLog(after) => return self.submit(Job::ReadLog(after)),
-            Output::ReadArchive(peer, wanted) => return self.submit(Job::ReadArchive(peer, wanted)),
-            Output::StoreArchive(page) => return self.submit(Job::StoreArchive(page)),
-            Output::FindMessage(id) => return self.call_member(|member, _| member.handle_found(id, None)),
-            Output::ExtendGuards(until) => return self.extend_guards(until),
-            Output::MeasureLog => return self.begin_measuring(),
-            Output::State(task) => {
-                self.record(Entry::Told(self.host(), Box::new(Output::State(task.clone()))));
-                return self.begin_task(task);
-            }
-            Output::Lock(request, ref event) => self.handle_lock(request, event),
-            Output::Answered(request, ref answer) if !self.handle_response(request, answer) => return,
-            Output::Guard(lease) => self.handle_guard(lease),
-            Output::Claimed(claim, verdict) if self.observer.invariants_mut().cron.is_caller(claim) => {
-                return self.handle_cron_verdict(claim, &verdict);
-            }
-            Output::Claimed(claim, ref verdict) => self.handle_verdict(claim, verdict),
-            _ => self.serve_reports(&output),
+            Output::Net(action) => self.carry_out_net(action),
+            Output::Disk(action) => self.carry_out_disk(action),
+            Output::File(action) => self.carry_out_file(action),
+            Output::App(action) => self.carry_out_app(action),
+            Output::Update(Update::Record(person)) => self.refresh_tab(person),
+            Output::News(_) | Output::Update(_) => self.report(output),
+            Output::Answer(request, answer) => self.handle_answer_to(request, answer),
+            Output::Membership(change) => self.handle_membership(change),
+            Output::Observation(observation) => self.observe(observation),
         }
-        self.report_output(output);
+    }
+
+    fn carry_out_net(&mut self, action: NetAction) {
+        match action {
+            NetAction::Send(to, outgoing) => self.send(&to, &outgoing),
+            NetAction::SendEnvelope { to, tag, content } => match tag {
+                member::TAG_RENEWAL => self.send_renewal(to[0], &content),
+                chat::TAG_LATER_FACTS => self.send_later_facts(&to, content),
+                member::TAG_DEVICES | group::tags::TAG_DEPOSITS => self.send_copy(to, tag, &content),
+                _ => self.send_envelope(&to, tag, &content),
+            },
+            NetAction::TakeEnvelope { from, tag: chat::TAG_FILE_REQUEST, content } => {
+                self.check_passing("a file", from);
+                self.serve_files(from, content);
+            }
+            NetAction::Dial { peer, address, eager } => {
+                self.process.known.insert(peer, address.clone());
+                self.process.peering.add_member(peer, address, eager, self.scheduler.now());
+            }
+            NetAction::Seek(peer, address) => self.process.peering.remember(peer, address, self.scheduler.now()),
+            NetAction::Bar(ref peers) => {
+                self.bar(peers.clone());
+                // Closing a link carries out further outputs, one of which may have ended the process.
+                if !self.has_exited {
+                    self.report(Output::Net(action));
+                }
+            }
+            NetAction::Refuse(peers) => self.refuse(peers),
+            NetAction::Disconnect(peer) => self.disconnect(peer),
+            // Simulated transfers send no pieces, and simulated handshakes have no versions.
+            NetAction::TakeEnvelope { .. } | NetAction::Contact(_) | NetAction::Lost(_) | NetAction::Require(_) => {}
+        }
+    }
+
+    fn carry_out_disk(&mut self, action: DiskAction) {
+        let has_disk = self.disks.get(self.process.info.id).is_some();
+        match action {
+            DiskAction::Write(write) => self.write_log(write),
+            DiskAction::Keep(lines) => self.submit(Job::Keep(lines)),
+            DiskAction::Forget(session, numbers) => self.submit(Job::Forget(session, numbers)),
+            DiskAction::Store(_) if self.mutations.has(&Mutation::UnstoredRecords) => {}
+            DiskAction::Store(mut records) if self.mutations.has(&Mutation::UnstoredAlerts) => {
+                records.retain(|record| record.kind != chat::Record::ALERT || record.key.len() == 1);
+                self.submit(Job::Records(records));
+            }
+            DiskAction::Store(_) | DiskAction::StoreUpgrade(_) if !has_disk => {}
+            DiskAction::Store(records) => self.submit(Job::Records(records)),
+            DiskAction::Flush(barrier) => {
+                self.pass_barrier(barrier);
+                self.report(Output::Disk(action));
+            }
+            DiskAction::StoreArchive(page) => self.submit(Job::StoreArchive(page)),
+            DiskAction::StoreCharter(charter) => self.submit(Job::Charter(charter)),
+            DiskAction::StoreOrigin(_) if !has_disk => self.input_after(Duration::ZERO, Input::Stored),
+            DiskAction::StoreOrigin(origin) => self.submit(Job::Origin(origin)),
+            DiskAction::StoreWitness { record, is_urgent } => {
+                self.submit(Job::Witness(record));
+                if is_urgent {
+                    self.submit(Job::Probe);
+                }
+            }
+            // The simulated disk has no such list.
+            DiskAction::StoreObservers(_) => {}
+            DiskAction::StoreUpgrade(record) => self.submit(Job::Upgrade(record)),
+            DiskAction::Erase(eraser) => self.erase(eraser),
+            DiskAction::Read(read) => self.submit(Job::Read(read)),
+            DiskAction::ReadDisplaced(read) => self.submit(Job::ReadDisplaced(read)),
+            // Other plans never ask for the open alerts, so these reads would only slow them down.
+            DiskAction::ReadLog { .. } if self.others.paging.is_none() => {}
+            DiskAction::ReadLog { after } => self.submit(Job::ReadLog(after)),
+            DiskAction::ReadArchive(peer, wanted) => self.submit(Job::ReadArchive(peer, wanted)),
+            DiskAction::MeasureLog => self.begin_measuring(),
+            DiskAction::Probe => self.submit(Job::Probe),
+            DiskAction::Quarantine => self.shut_down(),
+        }
     }
 
     /// Has the disk pass a barrier, unless a mutation reports that before it is true.
@@ -102,82 +120,102 @@ impl Driver<'_> {
         }
     }
 
-    fn carry_out_duty(&mut self, duty: Duty) {
-        match duty {
-            Duty::Store(charter) => self.submit(Job::Charter(charter)),
-            Duty::StoreOrigin(origin) if self.disks.get(self.process.info.id).is_some() => {
-                self.submit(Job::Origin(origin))
+    /// The arms that return early keep their action out of the observer's trace.
+    fn carry_out_file(&mut self, action: FileAction) {
+        match action {
+            FileAction::List => return self.list_files(),
+            FileAction::Check(file) => return self.check_file(file),
+            FileAction::FindLacking(request, ref shared) => {
+                let lacking = shared.iter().filter(|file| !self.process.application.files.contains_key(file));
+                let lacking: Vec<_> = lacking.map(|&file| Lack { file, was_refused: false }).collect();
+                self.call_member(|member, _| member.file_copies().handle_lacking(request, &lacking, false));
             }
-            Duty::StoreOrigin(_) => self.input_after(Duration::ZERO, Input::Stored),
-            Duty::Refuse(peers) => self.refuse(peers),
-            Duty::Disconnect(peer) => self.disconnect(peer),
-            Duty::StoreWitness { record, is_urgent } => {
-                self.submit(Job::Witness(record));
-                if is_urgent {
-                    self.submit(Job::Probe);
-                }
-            }
-            Duty::StoreUpgrade(record) if self.disks.get(self.process.info.id).is_some() => {
-                self.submit(Job::Upgrade(record))
-            }
-            Duty::Quarantine => self.shut_down(),
-            _ => {}
+            FileAction::Describe(message) => return self.describe_file(message),
+            FileAction::Copy(file, description) => return self.begin_extra_copy(file, description.size),
+            FileAction::Pin(_) | FileAction::Audit(_) => {}
+            FileAction::Delete(file) => self.delete_file(file),
+            FileAction::WritePresence(file) => return self.process.presence = Some(*file),
+            FileAction::ReadPresence => return self.read_presence(),
         }
+        self.report(Output::File(action));
     }
 
-    fn carry_out_for_group(&mut self, output: group::Output) {
-        use group::Output;
-        match output {
-            Output::Send(to, outgoing) => return self.send(&to, &outgoing),
-            Output::Dial { peer, address, eager } => {
-                self.process.known.insert(peer, address.clone());
-                return self.process.peering.add_member(peer, address, eager, self.scheduler.now());
+    /// The arms that return early do not show their action to the observer's checks.
+    fn carry_out_app(&mut self, action: AppAction) {
+        match action {
+            AppAction::User(user, Err(_)) if self.others.serves_devices => {
+                self.process.application.seated.remove(&user);
             }
-            Output::Seek(peer, address) => return self.process.peering.remember(peer, address, self.scheduler.now()),
-            Output::Write(write) => return self.write_log(write),
-            Output::Read(read) => return self.submit(Job::Read(read)),
-            Output::Keep(lines) => return self.submit(Job::Keep(lines)),
-            Output::Forget(session, numbers) => return self.submit(Job::Forget(session, numbers)),
-            Output::Direct(direct) => return self.deliver_to_user(&direct),
-            Output::Execute(ref task) => {
+            AppAction::Direct(direct) => return self.deliver_to_user(&direct),
+            AppAction::Guests(guests) => return self.follow_guests(guests),
+            AppAction::FindAuthor(request, message) => return self.find_author(request, message),
+            AppAction::FindMessage(id) => return self.call_member(|member, _| member.handle_found(id, None)),
+            AppAction::Page(ref call) => self.page(call),
+            AppAction::Guard(lease) => self.handle_guard(lease),
+            AppAction::ExtendGuards(until) => return self.extend_guards(until),
+            AppAction::Lock(request, ref event) => self.handle_lock(request, event),
+            AppAction::Execute(ref task) => {
                 let takes = self.scheduler.between(REQUEST_TIME);
                 self.input_after(takes, Input::Done(task.from, task.id, Done::Answer(task.bytes.clone())));
             }
-            Output::Admitted(_) if self.disks.get(self.process.info.id).is_some() => {
-                let id = self.process.info.id;
-                self.invariants().names.note_admitted(id);
+            AppAction::Check(run) => return self.begin_check(run),
+            AppAction::ExamineHost => {
+                self.call_member(|member, _| member.reports().handle_host_report(HostReport::default()));
             }
-            Output::User(user, Err(_)) if self.others.serves_devices => {
-                _ = self.process.application.seated.remove(&user)
+            AppAction::State(task) => {
+                self.record(Entry::Told(self.host(), Box::new(Output::App(AppAction::State(task.clone())))));
+                return self.begin_task(task);
             }
-            Output::Bar(ref peers) => self.bar(peers.iter().copied().collect()),
-            _ => {}
+            // Only the observer has a use for these.
+            AppAction::User(..)
+            | AppAction::Delivery { .. }
+            | AppAction::Rooms(_)
+            | AppAction::Replicating { .. }
+            | AppAction::Replicated { .. }
+            | AppAction::CallsMissed
+            | AppAction::OwnCall(_)
+            | AppAction::Submitted(..)
+            | AppAction::ReadIndex(..)
+            | AppAction::AuditState => {}
         }
-        if !self.has_exited {
-            self.report_output(member::Output::Group(output));
+        self.report(Output::App(action));
+    }
+
+    /// Notes an admission, or shuts down.
+    fn handle_membership(&mut self, change: Membership) {
+        let id = self.process.info.id;
+        if matches!(change, Membership::Admitted(_)) && self.disks.get(id).is_some() {
+            self.invariants().names.note_admitted(id);
+        }
+        self.report(Output::Membership(change.clone()));
+        match change {
+            Membership::Admitted(_) => {}
+            Membership::Refused(_) | Membership::NotJoined(_) | Membership::Departed => {
+                self.check_may_leave();
+                self.shut_down();
+            }
+            // Any member may remove another, even a hostile one.
+            Membership::Expelled | Membership::OtherMachine(_) => self.shut_down(),
         }
     }
 
-    /// Shows an output to the observer, and shuts down if the output says so.
-    fn report_output(&mut self, output: Output) {
-        // Any member may remove another, even a hostile one.
-        let is_expelled = matches!(output, Output::Group(group::Output::Expelled) | Output::OtherMachine(_));
-        let leaves = matches!(
-            output,
-            Output::Group(group::Output::Depart | group::Output::Refused(_) | group::Output::NotJoined(_))
-        );
+    fn observe(&mut self, observation: Observation) {
+        match &observation {
+            Observation::AlertPosted(message, alert) => self.note_alert(*message, alert),
+            Observation::HealingBegun => self.check_healing(),
+            Observation::Hidden(_) | Observation::Held(_) | Observation::TakeoverBegun => {}
+        }
+        self.report(Output::Observation(observation));
+    }
+
+    /// Shows an output to the observer, which checks and records it.
+    pub(super) fn report(&mut self, output: Output) {
         let verdict = match self.mutations.hostile() {
             None => self.observer.check_output(self.process, &output, self.scheduler.now()),
             Some(_) => Ok(()),
         };
         self.record(Entry::Told(self.host(), Box::new(output)));
         self.check(verdict);
-        if leaves {
-            self.check_may_leave();
-        }
-        if leaves || is_expelled {
-            self.shut_down();
-        }
     }
 
     pub(super) fn submit(&mut self, job: Job) {
@@ -195,7 +233,7 @@ impl Driver<'_> {
 
     /// Delivers a private message to a gateway user. A user that does not read is disconnected.
     fn deliver_to_user(&mut self, direct: &Direct) {
-        self.record(Entry::Told(self.host(), Box::new(Output::Group(group::Output::Direct(direct.clone())))));
+        self.record(Entry::Told(self.host(), Box::new(Output::App(AppAction::Direct(direct.clone())))));
         let is_here = self.group().user_name(direct.user).is_some();
         let reads = self.slow_clients == 0.0 || !self.scheduler.chance(self.slow_clients);
         let verdict = self.observer.invariants_mut().hear_direct(self.process.pid.run, direct, is_here && reads);

@@ -70,7 +70,7 @@ impl Observer {
     /// Checks an output against everything reported before.
     pub(super) fn check_output(&mut self, process: &Process, output: &Output, now: Instant) -> Verdict {
         self.invariants.look_for_leaps(process.pid.run, process.group(), now);
-        self.invariants.hear_member(process.pid.run, process.group().history().log(), output, now)
+        self.invariants.hear(process.pid.run, process.group().history().log(), output, now)
     }
 
     /// Checks a process after a step.

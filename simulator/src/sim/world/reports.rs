@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use group::Now;
 use member::reports::{NotStored, Storage};
-use member::{Member, Output};
+use member::{Answer, Member};
 
 use super::World;
 use crate::sim::HostId;
@@ -33,7 +33,7 @@ impl World {
                 && world.invariants().verdicts.answer(request).is_none()
         };
         self.run_until(LONGEST_WRITE, STEP, |world| !is_writing(world));
-        let Output::Settled(_, settlement) = self.await_answer(host, request)? else { unreachable!("it has one kind") };
+        let Answer::Settled(settlement) = self.await_answer(host, request)? else { unreachable!("it has one kind") };
         Some(settlement.storage)
     }
 
@@ -44,7 +44,7 @@ impl World {
         let begin = |member: &mut Member, request, now| member.settle_message(request, message, now);
         let request = self.command(host, |client| client.inquire(begin))??;
         let answer = self.await_answer_within(SAY_PATIENCE, host, request)?;
-        let Output::MessageSettled(_, outcome) = answer else { unreachable!("it has one kind") };
+        let Answer::MessageSettled(outcome) = answer else { unreachable!("it has one kind") };
         if outcome.is_ok() && self.has_disk(host) && !self.disks.all().any(|disk| disk.has_message(message)) {
             self.fail(&format!("stored message: {message} is reported as stored, but no disk has it"));
         }
@@ -52,17 +52,17 @@ impl World {
     }
 
     /// Does the same for a request such as `member.reports().ask_hosts`.
-    pub fn inquire(&mut self, host: HostId, begin: fn(&mut Member, u64, Now)) -> Option<Output> {
+    pub fn inquire(&mut self, host: HostId, begin: fn(&mut Member, u64, Now)) -> Option<Answer> {
         let request = self.command(host, |client| client.inquire(begin))??;
         self.await_answer(host, request)
     }
 
     /// Fails if a process that still runs has not answered in time.
-    fn await_answer(&mut self, host: HostId, request: u64) -> Option<Output> {
+    fn await_answer(&mut self, host: HostId, request: u64) -> Option<Answer> {
         self.await_answer_within(PATIENCE, host, request)
     }
 
-    fn await_answer_within(&mut self, limit: Duration, host: HostId, request: u64) -> Option<Output> {
+    fn await_answer_within(&mut self, limit: Duration, host: HostId, request: u64) -> Option<Answer> {
         let is_over =
             |world: &Self| world.invariants().verdicts.answer(request).is_some() || world.group(host).is_none();
         if self.run_until(limit, STEP, is_over).is_none() {

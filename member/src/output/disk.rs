@@ -1,0 +1,68 @@
+//! What a member wants read from its database, or written to it.
+//!
+//! The member never waits for its disk. An action that has a result names the method that takes it: after a
+//! [`DiskAction::Write`], for example, the driver calls `Member::handle_written`. A driver without a disk drops all
+//! actions, except that it reports a charter or an origin as stored at once.
+
+use std::ops::Range;
+
+use chat::{ArchivePage, Eraser, Record};
+use group::service::{Charter, Origin, UpgradeRecord, WitnessRecord};
+use history::{Batch, DisplacedRead, Read, Session, Write};
+use overlay::PeerId;
+
+use crate::barrier::Barrier;
+
+/// An action on the database in the data directory. Each read is served after all writes so far.
+#[derive(Clone, Debug)]
+pub enum DiskAction {
+    /// Write and sync a batch of the log, for [`Member::handle_written`](crate::Member::handle_written).
+    Write(Write<PeerId>),
+    /// Keep these messages until they are confirmed. Nobody waits for that write.
+    Keep(Batch),
+    /// Drop messages from [`Keep`](Self::Keep), given by their author's session and their numbers.
+    Forget(Session, Range<u64>),
+    /// Write these records of the chat.
+    Store(Vec<Record>),
+    /// Hand this to [`Member::handle_flushed`](crate::Member::handle_flushed) once the disk has passed it.
+    Flush(Barrier),
+    /// Write old messages after all writes so far, and before any later one, for
+    /// [`Member::handle_archive_stored`](crate::Member::handle_archive_stored).
+    StoreArchive(Box<ArchivePage>),
+    /// Write the charter of a group with fixed voters, for [`group::Group::handle_stored`].
+    StoreCharter(Charter),
+    /// Write the origin of a history, for [`group::Group::handle_stored`].
+    StoreOrigin(Origin),
+    /// Replace the record of writes that a disk may have lost: see [`group::service::Duty::StoreWitness`].
+    StoreWitness {
+        /// The new record.
+        record: WitnessRecord,
+        /// True if the write needs a sync of its own. Any other must not count as a synced commit.
+        is_urgent: bool,
+    },
+    /// Replace the list of the known observers. That needs no sync.
+    StoreObservers(Vec<PeerId>),
+    /// Replace the record of the level, before any later write. Only that of level 4 needs a sync of its own.
+    StoreUpgrade(UpgradeRecord),
+    /// Erase messages after all writes and records so far, for [`Member::handle_erased`](crate::Member::handle_erased).
+    /// The disk's files must then lose every earlier version of the records too.
+    Erase(Eraser),
+    /// Read the entries that a peer lacks, for [`group::Group::handle_read`].
+    Read(Read<PeerId>),
+    /// Read displaced messages, for [`group::Group::handle_displaced`].
+    ReadDisplaced(DisplacedRead),
+    /// Read the stored log, for [`Member::handle_stored_log`](crate::Member::handle_stored_log).
+    ReadLog {
+        /// The index after which the entries begin.
+        after: u64,
+    },
+    /// Read the newest page within these indexes for a peer, and give it to
+    /// [`Member::handle_archive_read`](crate::Member::handle_archive_read).
+    ReadArchive(PeerId, Range<u64>),
+    /// Measure the stored log, for [`Member::handle_usage`](crate::Member::handle_usage).
+    MeasureLog,
+    /// Sync, only to [measure](crate::Member::handle_disk) how long that takes.
+    Probe,
+    /// Stop, and never use this damaged disk again. The others have a quorum without it.
+    Quarantine,
+}

@@ -1,0 +1,148 @@
+//! What a member asks of its driver, sorted by destination.
+//!
+//! A member does no I/O, so all that it does ends as an [`Output`]. When Ana says something, her driver gets a
+//! [`NetAction::Send`] to Ben, the [`Output::News`] that shows her own message, and a [`DiskAction::Keep`].
+//!
+//! All outputs share one queue, because their order matters across destinations: an answer, for example, comes after
+//! the events that led to it. A driver has one `match` for each destination, without a catch-all arm. So whoever adds
+//! a variant hears from the compiler which drivers have yet to carry it out.
+
+mod answer;
+mod app;
+mod disk;
+mod file;
+mod net;
+
+use std::collections::VecDeque;
+
+use chat::{Alert, Record, Update};
+use group::service::{Duty, Machine};
+use group::{Event, NameRefusal, News};
+use history::MessageId;
+use overlay::{Address, DialError, PeerId};
+
+pub use self::answer::{Answer, RequestNumber};
+pub use self::app::AppAction;
+pub use self::disk::DiskAction;
+pub use self::file::FileAction;
+pub use self::net::NetAction;
+
+pub(crate) type Outbox = VecDeque<Output>;
+
+/// Something for the driver to do or to pass on.
+#[derive(Clone, Debug)]
+pub enum Output {
+    /// An action on the links to other members.
+    Net(NetAction),
+    /// An action on the database in the data directory.
+    Disk(DiskAction),
+    /// An action on shared files or presence files.
+    File(FileAction),
+    /// An action of the program around the member.
+    App(AppAction),
+    /// Events for the application. A batch stays whole, so that its messages are decoded only when somebody reads them.
+    News(News),
+    /// An event with more to say, or news that has no event.
+    Update(Update),
+    /// The answer to the request that the driver gave this number.
+    Answer(RequestNumber, Answer),
+    /// The beginning or the end of this member's time in the group.
+    Membership(Membership),
+    /// Something that only the simulator's checks need to know. No driver has to act on it.
+    Observation(Observation),
+}
+
+/// The beginning or the end of a member's time in the group. After any but the first, the driver stops.
+#[derive(Clone, Debug)]
+pub enum Membership {
+    /// The group has admitted this peer, and has these members. Events follow from here on.
+    Admitted(Vec<group::Member>),
+    /// The leader has refused this peer's name.
+    Refused(NameRefusal),
+    /// This peer has given up joining. Each address comes with its last error.
+    NotJoined(Vec<(Address, Option<DialError>)>),
+    /// The group has this state machine, and this member another.
+    OtherMachine(Machine),
+    /// Somebody has removed this member.
+    Expelled,
+    /// This member has left.
+    Departed,
+}
+
+/// A decision of the member that has no other effect on its driver.
+#[derive(Clone, Debug)]
+pub enum Observation {
+    /// An event about a retracted, repeated or [omitted](Update::Omitted) message, which the application must not get.
+    Hidden(Event),
+    /// An event that waits for the facts of the peers. It comes again in another output.
+    Held(Event),
+    /// This message carries an alert, or the one that the alert repeats.
+    AlertPosted(MessageId, Box<Alert>),
+    /// This leader has begun a takeover on a person's command.
+    TakeoverBegun,
+    /// This leader has begun a takeover by itself.
+    HealingBegun,
+}
+
+impl Output {
+    /// Returns the output that sends an envelope.
+    pub(crate) fn envelope(to: Vec<PeerId>, tag: u16, content: Vec<u8>) -> Self {
+        Self::Net(NetAction::SendEnvelope { to, tag, content })
+    }
+
+    /// Returns the output that stores records of the chat.
+    pub(crate) fn store(records: Vec<Record>) -> Self {
+        Self::Disk(DiskAction::Store(records))
+    }
+}
+
+impl From<group::Output> for Output {
+    #[inline]
+    fn from(output: group::Output) -> Self {
+        use group::Output as Group;
+        match output {
+            Group::Send(to, message) => Self::Net(NetAction::Send(to, message)),
+            Group::Dial { peer, address, eager } => Self::Net(NetAction::Dial { peer, address, eager }),
+            Group::Seek(peer, address) => Self::Net(NetAction::Seek(peer, address)),
+            Group::Bar(peers) => Self::Net(NetAction::Bar(peers.into_iter().collect())),
+            Group::Write(write) => Self::Disk(DiskAction::Write(write)),
+            Group::Read(read) => Self::Disk(DiskAction::Read(read)),
+            Group::Keep(messages) => Self::Disk(DiskAction::Keep(messages)),
+            Group::Forget(session, numbers) => Self::Disk(DiskAction::Forget(session, numbers)),
+            Group::User(user, outcome) => Self::App(AppAction::User(user, outcome)),
+            Group::Direct(direct) => Self::App(AppAction::Direct(direct)),
+            Group::Delivered(message, is_delivered) => Self::App(AppAction::Delivery { message, is_delivered }),
+            Group::Execute(task) => Self::App(AppAction::Execute(task)),
+            Group::News(news) => Self::News(news),
+            Group::Members(request, answer) => Self::Answer(request, Answer::Members(answer)),
+            Group::Renamed(request, answer) => Self::Answer(request, Answer::Renamed(answer)),
+            Group::Removed(request, answer) => Self::Answer(request, Answer::Removed(answer)),
+            Group::Allowed(request, answer) => Self::Answer(request, Answer::Allowed(answer)),
+            Group::Calculated(request, answer) => Self::Answer(request, Answer::Calculated(answer)),
+            Group::Requested(request, answer) => Self::Answer(request, Answer::Requested(answer)),
+            Group::Proposed(request, answer) => Self::Answer(request, Answer::Proposed(answer)),
+            Group::Voted(request, answer) => Self::Answer(request, Answer::Voted(answer)),
+            Group::Admitted(members) => Self::Membership(Membership::Admitted(members)),
+            Group::Refused(refusal) => Self::Membership(Membership::Refused(refusal)),
+            Group::NotJoined(attempts) => Self::Membership(Membership::NotJoined(attempts)),
+            Group::Expelled => Self::Membership(Membership::Expelled),
+            Group::Depart => Self::Membership(Membership::Departed),
+        }
+    }
+}
+
+impl From<Duty> for Output {
+    fn from(duty: Duty) -> Self {
+        match duty {
+            Duty::Refuse(peers) => Self::Net(NetAction::Refuse(peers)),
+            Duty::Disconnect(peer) => Self::Net(NetAction::Disconnect(peer)),
+            Duty::Require(level) => Self::Net(NetAction::Require(level)),
+            Duty::Store(charter) => Self::Disk(DiskAction::StoreCharter(charter)),
+            Duty::StoreOrigin(origin) => Self::Disk(DiskAction::StoreOrigin(origin)),
+            Duty::StoreWitness { record, is_urgent } => Self::Disk(DiskAction::StoreWitness { record, is_urgent }),
+            Duty::StoreObservers(observers) => Self::Disk(DiskAction::StoreObservers(observers)),
+            Duty::StoreUpgrade(record) => Self::Disk(DiskAction::StoreUpgrade(record)),
+            Duty::Quarantine => Self::Disk(DiskAction::Quarantine),
+        }
+    }
+}
