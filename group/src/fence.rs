@@ -3,6 +3,7 @@
 use std::fmt;
 
 use overlay::PeerId;
+use secure::hex;
 use serde::{Serialize, Serializer};
 
 /// The ballot of a leader. Of two leaders, the later has the greater one.
@@ -30,7 +31,7 @@ impl Fence {
 
 impl fmt::Display for Fence {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.to_bytes().iter().try_for_each(|byte| write!(f, "{byte:02x}"))
+        f.write_str(&hex::encode(&self.to_bytes()))
     }
 }
 

@@ -105,8 +105,8 @@ impl Guards {
 }
 
 /// Returns a fencing token as a job sees it in `FOLKMOOT_FENCE`.
-pub(crate) fn fence_text(Ballot { regime, round, peer }: Ballot<PeerId>) -> String {
-    format!("{:016x}{:032x}{round:016x}{:032x}", regime.number, !regime.by.0.uuid().as_u128(), peer.uuid().as_u128())
+pub(crate) fn fence_text(ballot: Ballot<PeerId>) -> String {
+    Fence(ballot).to_string()
 }
 
 fn log_change(old: Option<Ballot<PeerId>>, new: Option<Ballot<PeerId>>, group: &Group) {
