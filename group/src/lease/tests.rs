@@ -51,6 +51,21 @@ fn after_a_withdrawn_release_the_lease_is_held_only_once_a_new_note_is_decided()
 }
 
 #[test]
+fn a_release_is_clean_only_once_the_expired_guards_of_every_lease_are_dropped() {
+    let release_after_dropping = |count| {
+        let mut b = Host::new();
+        b.leasing.fix_voters(B, Duration::ZERO);
+        let ballots = [b.outlast_a_lease(), b.outlast_a_lease()];
+        for ballot in &ballots[..count] {
+            b.leasing.handle_guards_dropped(*ballot);
+        }
+        b.review(RELEASE)
+    };
+    assert_eq!(release_after_dropping(1), Some(Outstanding::PLAIN_RELEASE));
+    assert_eq!(release_after_dropping(2), Some(Outstanding::CLEAN_RELEASE));
+}
+
+#[test]
 fn a_heard_note_is_trusted_only_if_it_covers_all_unknown_entries() {
     let wait_after = |unknown| {
         let mut b = Host::new();
@@ -117,14 +132,29 @@ impl Host {
     /// Returns b as the holder of the lease.
     fn holding() -> Self {
         let mut b = Self::new();
-        b.elect(Record::Noted(Outstanding::PLAIN_RELEASE));
-        b.review(KEEP);
-        b.store();
-        b.now += b.wait();
-        b.leasing.renew(b.record, &[B], &b.log, b.now);
-        b.review(KEEP);
-        assert!(b.holds_lease());
+        b.take_lease();
         b
+    }
+
+    fn take_lease(&mut self) {
+        self.elect(Record::Noted(Outstanding::PLAIN_RELEASE));
+        self.review(KEEP);
+        self.store();
+        self.now += self.wait();
+        self.leasing.renew(self.record, &[B], &self.log, self.now);
+        self.review(KEEP);
+        assert!(self.holds_lease());
+    }
+
+    /// Has b take the lease under a new ballot, and keep a guard until that has expired. Returns the ballot.
+    fn outlast_a_lease(&mut self) -> Ballot<PeerId> {
+        self.log.handle_leader(None, self.now);
+        self.take_lease();
+        let ballot = self.log.established().expect("b leads");
+        self.leasing.handle_guards_held(ballot);
+        self.now += LEASE_OF_B.length;
+        self.review(KEEP);
+        ballot
     }
 
     /// Has b grant a renewal, which reports a's lease as the last note among `decided` entries.
