@@ -107,11 +107,12 @@ fn ask_while_advancing(member: &mut Member, question: &Value) -> Result<Option<A
     let mut earlier = Status::default();
     let mut advanced_at = Instant::now();
     loop {
-        let answer = member.ask(question)?;
+        // A member that is busy catching up can take long over a page, which must not end an export halfway.
+        let answer = member.ask_patiently(question)?;
         if !answer.is_busy() {
             return Ok(Some(answer));
         }
-        let status: Status = member.ask(&json!({ "do": "status" }))?.reply()?;
+        let status: Status = member.ask_patiently(&json!({ "do": "status" }))?.reply()?;
         if status.has_advanced_since(&earlier) {
             earlier = status;
             advanced_at = Instant::now();

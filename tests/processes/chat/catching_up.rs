@@ -51,6 +51,7 @@ fn the_latest_messages_come_at_once_with_a_warning_and_other_reads_wait() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn an_export_waits_for_the_missing_messages() {
     let (mesh, link) = returning_member();
     let needle = mesh.peer("ana").ask(json!({"do": "search", "words": "door"}))["entries"][0].clone();
@@ -64,12 +65,15 @@ fn an_export_waits_for_the_missing_messages() {
     link.widen();
 
     // The whole backlog must cross the link and then be printed, which takes seconds even on a quiet machine.
-    assert_eq!([&whole, &recent].map(|export| export.exit_code_within(3 * PATIENCE)), [0, 0]);
+    for export in [&whole, &recent] {
+        assert_eq!(export.exit_code_within(3 * PATIENCE), 0, "{:?}", export.stderr());
+    }
     assert_eq!((whole.stdout().len(), whole.stderr()), (ThinLink::BACKLOG + 1, Vec::new()));
     assert!(recent.stdout().concat().contains(NEEDLE) && recent.stderr().is_empty(), "{:?}", recent.stderr());
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_member_whose_source_has_gone_answers_with_what_it_has_and_says_so() {
     let (mesh, _link) = returning_member();
     let cy = mesh.peer("cy");
@@ -83,6 +87,7 @@ fn a_member_whose_source_has_gone_answers_with_what_it_has_and_says_so() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_terminal_says_that_its_search_may_lack_messages() {
     let (mesh, link) = group_with_backlog();
     link.narrow();
