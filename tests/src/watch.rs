@@ -67,10 +67,9 @@ impl Watch {
         self.process.stdout().len()
     }
 
-    /// Returns true if some answer of this time, which is counted from 1970, is yes.
-    pub fn says_yes(&self, from: Duration, to: Duration) -> bool {
-        let time = from.as_micros() as u64..to.as_micros() as u64;
-        self.answers().iter().any(|answer| answer.is_yes && time.contains(&answer.asked))
+    /// Returns true if a question from after this time, which is counted from 1970, was answered with yes.
+    pub fn says_yes_after(&self, time: Duration) -> bool {
+        self.answers().iter().any(|answer| answer.is_yes && time.as_micros() < answer.asked.into())
     }
 
     /// Waits until the answer is yes again, `first` answers not counted.

@@ -1,13 +1,13 @@
 //! Faults one after the other, while load balancers ask every member if it leads.
 //!
-//! `CHAOS_SEED` replays a run, and `CHAOS_SECONDS` makes it longer.
+//! The simulator's `schedules::networks` bounds the time without a leader. `CHAOS_SEED` replays a run, and
+//! `CHAOS_SECONDS` makes it longer.
 
 use std::env;
-use std::thread;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use mesh_tests::http::Visitor;
-use mesh_tests::places::{until_nobody_misses, until_voters};
+use mesh_tests::places::{eventually, until_nobody_misses, until_voters};
 use mesh_tests::watch::{Watch, contradictions};
 use mesh_tests::{Cluster, Launch, Seed, ports};
 use rand::RngExt as _;
@@ -16,15 +16,6 @@ use rand::RngExt as _;
 const SECONDS: u64 = 15;
 
 const NAMES: [&str; 5] = ["alice", "bob", "carol", "dave", "erin"];
-
-/// The time from a fault until some member says again that it leads: the silence that the others accept, and a second.
-const GAP: Duration = Duration::from_secs(2);
-
-/// The time from a fault to its repair.
-const FAULT: Duration = Duration::from_secs(4);
-
-/// The time within which a load balancer has an answer of each member, on a busy machine.
-const LOOK: Duration = Duration::from_millis(250);
 
 fn now() -> Duration {
     SystemTime::now().duration_since(UNIX_EPOCH).expect("it is later than 1970")
@@ -42,25 +33,21 @@ fn whatever_fails_one_member_says_that_it_leads_and_never_two() {
     until_voters(&mesh, 5);
     let watch = |name: &&str| Watch::start(name, &[], Visitor::owner(mesh.peer(name)).port(), "/leader");
     let watches: Vec<_> = NAMES.iter().map(watch).collect();
-    let (mut faults, mut silent) = (0, Vec::new());
+    let mut faults = 0;
     while began.elapsed() < Duration::from_secs(seconds) {
         // Most faults are the leader's.
         let leader = mesh.agree().name;
         let name = if random.random_bool(0.7) { leader } else { NAMES[random.random_range(0..5)].to_owned() };
         let (peer, dies) = (mesh.peer(&name), random.random_bool(0.5));
-        let fault = now();
         if dies {
-            peer.kill()
+            peer.kill();
         } else {
-            peer.stop()
-        };
-        thread::sleep(FAULT);
-        for step in 0..(FAULT - GAP).as_millis() / LOOK.as_millis() {
-            let from = fault + GAP + LOOK * step as u32;
-            if !watches.iter().any(|watch| watch.says_yes(from, from + LOOK)) {
-                silent.push(format!("{:?} after {name} {}", from - fault, if dies { "died" } else { "was stopped" }));
-            }
+            peer.stop();
         }
+        let successor = mesh.agree().name;
+        let agreed_at = now();
+        let watch = watches.iter().find(|watch| watch.name() == successor).expect("each member is watched");
+        eventually(&format!("{successor} says that it leads without {name}"), || watch.says_yes_after(agreed_at));
         if dies {
             let launch = launches.iter().find(|launch| launch.name() == name).expect("it was started before");
             start(&mut mesh, launch);
@@ -74,7 +61,7 @@ fn whatever_fails_one_member_says_that_it_leads_and_never_two() {
     }
     let answers: usize = watches.iter().map(Watch::count).sum();
     eprintln!("{faults} faults, {answers} answers");
-    assert_eq!((contradictions(&watches), silent), (Vec::new(), Vec::new()));
+    assert_eq!(contradictions(&watches), Vec::<String>::new());
 }
 
 /// Starts a member that joins through any that lives.

@@ -71,6 +71,25 @@ fn a_follower_that_is_back_before_it_was_missed_does_not_unseat_the_leader() {
     }
 }
 
+#[test]
+fn whoever_dies_or_hangs_somebody_else_holds_the_lease_after_two_timeouts_and_keeps_it() {
+    for seed in 0..20 {
+        let (mut world, mut hosts) = group_with_disks(seed, 5);
+        // The fault comes at any point between two heartbeats, and most often to the leader.
+        world.run(ms(13 * seed));
+        let victim = hosts.remove(if seed % 5 == 4 { 2 } else { 0 });
+        if seed % 2 == 0 {
+            world.crash(victim);
+        } else {
+            world.pause(victim);
+        }
+        // The others accept one timeout of silence. The successor then waits out the lease, its drift and the margin.
+        world.run(2 * TIMEOUT + ms(150));
+        let has_no_holder = |world: &World| !hosts.iter().any(|host| world.holds_lease(*host));
+        assert_eq!(world.run_until(secs(2), ms(5), has_no_holder), None, "seed {seed}");
+    }
+}
+
 /// The others see their links to the leader end, and the leader sees nothing.
 fn reset_behind_the_leaders_back(world: &mut World, hosts: &[HostId]) {
     world.rules(Rule::around(hosts[0], for_(secs(9)), &Verdict::Drop));
