@@ -26,13 +26,12 @@ fn shell(script: &str, directory: &Path) -> String {
     run(program::clean("bash").args(["-euo", "pipefail", "-c", script]).current_dir(directory))
 }
 
-/// Packages the program under test. `MESH_PROGRAM` names another build, such as an optimised one.
+/// Packages the program under test.
 fn package() -> PathBuf {
     let output = Path::new(env!("CARGO_TARGET_TMPDIR")).join("dist");
-    let build = std::env::var_os("MESH_PROGRAM").map_or_else(|| program::node().into(), PathBuf::from);
     let _ = fs::remove_dir_all(&output);
     let mut script = Command::new(program::root().join("scripts/package"));
-    run(script.arg("--program").arg(build).arg("--output").arg(&output));
+    run(script.arg("--program").arg(program::node()).arg("--output").arg(&output));
     output
 }
 

@@ -13,7 +13,7 @@ use std::sync::OnceLock;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use serde_json::Value;
 
-/// Returns the path of the `node` of this working tree.
+/// Returns the path of the `node` of this working tree. `MESH_PROGRAM` names another build, such as an optimised one.
 ///
 /// # Panics
 ///
@@ -78,8 +78,12 @@ fn build() -> BTreeMap<String, PathBuf> {
     let files = getrlimit(Resource::Nofile);
     // macOS names no maximum, but refuses more than this.
     let _ = setrlimit(Resource::Nofile, Rlimit { current: files.maximum.or(Some(10_240)), ..files });
-    // This is what `scripts/spawn_mesh.sh` builds, so the tests and the mesh share one program.
-    let mut programs = cargo_build(&["--package", "node", "--bin", "node"]);
+    let mut programs = match env::var_os("MESH_PROGRAM") {
+        // Cargo runs each test in the folder of its package, which is not where a person has typed the path.
+        Some(program) => BTreeMap::from([("node".to_owned(), root().join(program))]),
+        // This is what `scripts/spawn_mesh.sh` builds, so the tests and the mesh share one program.
+        None => cargo_build(&["--package", "node", "--bin", "node"]),
+    };
     // This selection has the features of `cargo test --workspace`, which has therefore built the dependencies.
     programs.extend(cargo_build(&["--workspace", "--bin", "kv", "--examples"]));
     programs

@@ -5,9 +5,6 @@ mod rejoining;
 mod restraint;
 mod terminals;
 
-use std::env;
-use std::path::Path;
-
 use mesh_tests::places::{eventually_within, say_confirmed, until_voters};
 use mesh_tests::{Cluster, Event, Launch, PATIENCE, Peer, ports};
 use rustix::process::Signal;
@@ -36,17 +33,14 @@ impl Machine {
         machine
     }
 
-    /// Returns a member's command line. `MESH_PROGRAM` chooses another build, such as an optimised one.
+    /// Returns a member's command line.
     fn launch(&self, name: &str) -> Launch {
         let position = NAMES.iter().position(|other| *other == name).expect("it is one of the names") as u16;
         let mut launch = self.founder(name).port(self.first_port + position);
         if position > 0 {
             launch = launch.leader(format!("localhost:{}", self.first_port));
         }
-        match env::var_os("MESH_PROGRAM") {
-            Some(program) => launch.using(Path::new(&program)),
-            None => launch,
-        }
+        launch
     }
 
     /// Returns the command line of a member on this machine that has no `--leader`, and takes any port.
