@@ -62,7 +62,7 @@ use crate::chat_layer::Reading;
 use crate::envelope::{self, TAG_PAGING};
 #[cfg(doc)]
 use crate::output::AppAction;
-use crate::output::{DiskAction, Outbox, Output};
+use crate::output::{Outbox, Output};
 use crate::setup::Setup;
 
 /// The kind of the row with the time since which this member has had `--notify-person`.
