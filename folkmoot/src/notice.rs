@@ -1,4 +1,10 @@
-//! Notices to the driver from code that cannot wait, such as the `Drop` of a user, a guard or a claim.
+//! Notices to the driver (the member's event loop) from code that cannot wait, such as a `Drop`.
+//!
+//! When Ana's program drops the guard of a lock, the member must release that lock. But a destructor cannot wait for
+//! room in a bounded channel, and a lost notice would leave the lock held. So notices have a channel without a bound.
+//!
+//! It still cannot grow without limit: each user, guard, wait, claim and upload ends only once, each private message
+//! has one outcome, and the page limits the rate of its reports.
 
 use std::sync::Arc;
 
@@ -13,8 +19,7 @@ use member::personal::{Device, Report};
 use member::work::Failure;
 use overlay::{PeerId, Unreachable};
 
-/// Their queue has no bound of its own: each user, guard, wait, claim and upload ends once, and each private message has one
-/// outcome.
+/// Something that has happened outside the driver, and that the member must learn of.
 #[derive(Debug)]
 pub(crate) enum Notice {
     /// The end of a user, its reason, and the caller that waits for it.
@@ -25,17 +30,17 @@ pub(crate) enum Notice {
     Discarded(chat::FileId, u64),
     /// The member's reader has seen a private message.
     Seen(MessageId),
-    /// The member's owner has read one.
+    /// The member's owner has read a private message.
     Read(MessageId),
     /// A guest's device has reported something. The page limits the rate.
     Report(Person, Report),
-    /// Such a device has gone.
+    /// A guest's device has gone.
     Disconnected(Person, Device),
     /// The page for a call has succeeded (true) or failed.
     Paged(CallId, bool),
     /// The upload with this number is stored as this file.
     Uploaded(u64, FileId),
-    /// It has ended, with true if a message has announced it.
+    /// The upload with this number has ended, with true if a message has announced it.
     UploadEnded(u64, bool),
     /// A guard of the lease with this ballot is dropped, perhaps because its work has failed.
     GuardDropped(Ballot<PeerId>, Option<Failure>),
@@ -43,9 +48,10 @@ pub(crate) enum Notice {
     Unlock { request: u64, has_stopped: bool, caller: Option<oneshot::Sender<bool>> },
     /// A caller no longer waits for a guard.
     WaitEnded,
-    /// The holder of a claim knows that it has won.
+    /// The holder of the claim with this number has begun its work.
     TurnBegun(u64),
-    /// The holder of a claim has dropped it. The state is that of its run, if it had begun.
+    /// The holder of a claim has dropped it. The state is that of its run if that may have begun, and otherwise the
+    /// claim is withdrawn.
     TurnDropped { claim: u64, state: Option<RunState> },
 }
 
@@ -57,7 +63,7 @@ pub(crate) struct Notices {
 }
 
 impl Notices {
-    /// `driver` is the driver's task, which waits for notices.
+    /// Wraps the channel. `driver` wakes the driver's task, which waits for that signal and not for the channel.
     pub(crate) fn new(sender: Sender<Notice>, driver: Arc<AtomicWaker>) -> Self {
         Self { sender, driver }
     }

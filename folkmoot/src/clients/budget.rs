@@ -1,4 +1,8 @@
-//! The bounds on the bytes from one client (pure).
+//! Limits the rate at which one client of the gateway or the page may send (pure).
+//!
+//! What a client says goes to every member, so one that floods would load the whole group. Each therefore has a token
+//! bucket of bytes. A client that pastes 100 KiB is served at once. One that keeps sending is read only as fast as its
+//! bucket refills, so it is slowed down and loses nothing.
 
 use std::time::Instant;
 

@@ -1,4 +1,14 @@
-//! The bounded queue of bytes for one client. The gateway never waits for it.
+//! The bounded queue of the bytes that wait to be written to one client of the gateway.
+//!
+//! The gateway serves all its clients from one loop, so it must never wait for one socket. It puts each frame into the
+//! client's [`Queue`] and goes on. The task of that connection takes the frames from the [`Drain`], and writes them.
+//!
+//! Suppose that Dora's client stops reading while the others chat on. Her queue grows until [`Queue::push`] refuses a
+//! frame. The gateway then replaces all that waits by one error, which says that she reads too slowly, and drops its
+//! end. The connection writes that error and closes.
+//!
+//! The pair also paces the other direction. The connection reads from its socket once for each call of
+//! [`Queue::allow_read`], so a client cannot send faster than the gateway handles its frames.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -10,29 +20,36 @@ use bytes::Bytes;
 /// The most bytes that may wait for one client: some minutes of conversation. A client further behind reads too slowly.
 pub(crate) const MAX_WAITING_BYTES: usize = 1024 * 1024;
 
-/// The memory of a frame beside its bytes.
+/// The bytes that are counted for each frame beside its own. Without them, tiny frames could fill the memory while they
+/// stay below the limit.
 const OVERHEAD: usize = 64;
 
-/// The size at which a write goes out, in bytes.
+/// The size in bytes at which no further frame is joined to a write.
 const BATCH: usize = 64 * 1024;
 
-/// Called once some frames have been written to the socket, and dropped if they never are.
+/// A function that is called once its frames have been written to the socket, and dropped if they never are. The sender
+/// of a private message learns in this way whether it was delivered.
 pub(crate) type Receipt = Box<dyn FnOnce() + Send>;
 
+/// Some encoded frames, and their receipt.
 type Item = (Bytes, Option<Receipt>);
 
 /// The gateway's end. When it is dropped, the connection writes the rest of the queue, and ends.
 #[derive(Debug)]
 pub(crate) struct Queue {
     frames: Sender<Item>,
-    /// The receiver for taking back frames that wait.
+    /// A second receiver of `frames`, with which [`Queue::replace`] takes back those that wait.
     waiting: Receiver<Item>,
+    /// The cost of all that waits. This end adds to it, and the connection subtracts.
     bytes: Arc<AtomicUsize>,
+    /// The permission for the connection's next read, with the earliest time for it.
     reads: Sender<Instant>,
+    /// Nothing is sent here. The channel closes when this end is dropped, which the connection can wait for without
+    /// taking frames.
     _open: Sender<()>,
 }
 
-/// The connection's end.
+/// The connection's end. Its fields are the other ends of those in [`Queue`].
 #[derive(Clone, Debug)]
 pub(crate) struct Drain {
     frames: Receiver<Item>,
@@ -57,7 +74,7 @@ impl Queue {
         self.push_with(frames, None)
     }
 
-    /// Does the same, with a receipt.
+    /// Like [`push`](Self::push), with a receipt for these bytes.
     pub(crate) fn push_with(&self, frames: Bytes, receipt: Option<Receipt>) -> bool {
         let cost = frames.len() + OVERHEAD;
         let fits = self.bytes.load(Ordering::Relaxed) + cost <= MAX_WAITING_BYTES;
@@ -69,7 +86,8 @@ impl Queue {
         fits
     }
 
-    /// Replaces everything that waits with these bytes.
+    /// Replaces everything that waits with these bytes, so that a last error fits even into a full queue. The receipts
+    /// of the replaced frames are dropped.
     pub(crate) fn replace(&self, frames: Bytes) {
         while let Ok((frames, _)) = self.waiting.try_recv() {
             self.bytes.fetch_sub(frames.len() + OVERHEAD, Ordering::Relaxed);
@@ -77,14 +95,16 @@ impl Queue {
         self.push(frames);
     }
 
-    /// Allows the connection to read more from the client, from that moment on.
+    /// Allows the connection one more read from the client, at the time `at` or later.
     pub(crate) fn allow_read(&self, at: Instant) {
+        // If the channel is full, the connection has a permission that it has not used yet.
         let _ = self.reads.try_send(at);
     }
 }
 
 impl Drain {
-    /// Returns the next bytes to write, joined. `None`: the gateway's end is gone, and the queue is empty.
+    /// Waits for frames, and returns those that are there joined for one write. Their receipts are added to `receipts`,
+    /// for the caller to call after the write. Returns `None` once the gateway's end is gone and the queue is empty.
     pub(crate) async fn next(&self, receipts: &mut Vec<Receipt>) -> Option<Vec<u8>> {
         // The gateway's end has a receiver too, but takes frames only to replace them.
         let mut batch = Vec::from(self.taken(self.frames.recv().await.ok()?, receipts));
@@ -96,13 +116,15 @@ impl Drain {
         Some(batch)
     }
 
+    /// Frees the room of an item that has left the queue, and returns its bytes.
     fn taken(&self, (frames, receipt): Item, receipts: &mut Vec<Receipt>) -> Bytes {
         self.bytes.fetch_sub(frames.len() + OVERHEAD, Ordering::Relaxed);
         receipts.extend(receipt);
         frames
     }
 
-    /// Returns the time from which on the connection may read more. `None`: the gateway's end is gone.
+    /// Waits for the permission to read, and returns the time from which it holds. Returns `None` once the gateway's
+    /// end is gone.
     pub(crate) async fn next_read(&self) -> Option<Instant> {
         self.reads.recv().await.ok()
     }

@@ -1,7 +1,15 @@
-//! The events on their way to the application: a bounded queue, where both ends can wait.
+//! The bounded queue that takes a member's events to the application.
 //!
-//! The application may be slow, or not read at all. The member first waits a little, so that an application that does
-//! read misses nothing of a flood. Then it discards the oldest events, and reports their number.
+//! The application may be slow, or not read at all. That must neither fill the memory nor cost the member its links, so
+//! the queue has two limits. Suppose that Ben floods the chat while Ana's program is busy:
+//!
+//! 1. At 1,024 events the queue counts as *full*. Her member stops reading its links for a moment, so a program that
+//!    does read misses nothing.
+//! 2. If she still takes nothing, the member goes on. At the second limit the queue discards the oldest events, and she
+//!    later gets [`Event::Lagged`] with their number.
+//!
+//! The reader takes all that waits at once, so a flood costs one lock for many events. The same queue serves [`Events`]
+//! and [`Updates`], and the first skips what is not a plain event.
 
 use std::collections::VecDeque;
 use std::future::poll_fn;
@@ -18,13 +26,14 @@ use group::{Event, News};
 /// The number of events at which the member stops reading its links: a hundred kilobytes of lines of usual length.
 const FULL: usize = 1024;
 
-/// The number of bytes of text and casts at which it does the same.
+/// The number of bytes of text and casts at which the member stops reading its links.
 const FULL_BYTES: usize = 4 * 1024 * 1024;
 
 /// The number of events at which there is room again. To wake the member for each event would cost more than it gains.
 const ROOM: usize = FULL / 2;
 
-/// The most events that may wait. The member handles each read whole, and tiny frames are many.
+/// The most events that may wait. It is far above [`FULL`], because the member handles each read of a link whole, and
+/// one read can hold many tiny frames.
 const MAX_EVENTS: usize = FULL + 65_536;
 
 /// The most bytes that may wait.
@@ -34,10 +43,12 @@ const MAX_EVENT_BYTES: usize = 32 * 1024 * 1024;
 #[derive(Clone, Debug)]
 pub(crate) enum Item {
     News(News),
+    /// The update is `None` once it has been taken.
     Update(Option<Update>),
 }
 
 impl Item {
+    /// Returns the number of events that have not been taken yet.
     fn left(&self) -> usize {
         match self {
             Self::News(news) => news.left(),
@@ -86,7 +97,9 @@ impl From<Update> for Item {
 #[derive(Debug, Default)]
 struct Shared {
     queue: Mutex<Queue>,
+    /// Wakes the reader when there are events.
     filled: AtomicWaker,
+    /// Wakes the member when the reader has taken them.
     drained: AtomicWaker,
 }
 
@@ -97,6 +110,7 @@ struct Queue {
     events: usize,
     /// The number of bytes of text and casts in the events.
     bytes: usize,
+    /// The number of events that were discarded since the reader last took any.
     discarded: u64,
     /// True if no more events come.
     ended: bool,
@@ -112,11 +126,13 @@ impl Shared {
 }
 
 impl Queue {
+    /// Adds an item, and discards the oldest ones while the queue is above its bound.
     fn push(&mut self, mut news: Item) {
         if self.is_full()
             && let Item::News(news) = &mut news
         {
-            // Nobody takes it soon, and only the casts themselves count below.
+            // A short cast can keep the whole buffer of a read alive, while only its own bytes are counted. Nobody
+            // takes it soon, so it gets a copy of its own.
             news.detach();
         }
         self.bytes += news.bytes();
@@ -139,7 +155,7 @@ impl Queue {
     }
 }
 
-/// The member's end of the mailbox.
+/// The member's end of the queue.
 #[derive(Debug)]
 pub(crate) struct EventSender {
     shared: Arc<Shared>,
@@ -147,8 +163,8 @@ pub(crate) struct EventSender {
 
 /// The events of a member's group, in order. The stream ends after [`Event::Bye`].
 ///
-/// In a task on the member's own thread ([`spawn_on_event_loop`](crate::runtime::spawn_on_event_loop)), an event arrives
-/// some ten microseconds sooner than on a thread that must first wake up.
+/// In a task on the member's own thread ([`spawn_on_event_loop`](crate::runtime::spawn_on_event_loop)), an event
+/// arrives some ten microseconds sooner than on a thread that must first wake up.
 ///
 /// The member stops reading its links when 1,024 events wait, or 4 MiB of text and casts. It reads on when you have
 /// taken some, or after a fifth of its `timeout`. From then on it discards the oldest events above 66,560, or 32 MiB.
@@ -160,19 +176,20 @@ pub struct Events {
     taken: VecDeque<Item>,
 }
 
-/// The events of a member's group together with the newer kinds of news, in order and within the same limits.
+/// The events of a member's group together with replies, retractions, files and reports, in order and within the limits
+/// of [`Events`].
 #[derive(Debug)]
 pub struct Updates(Events);
 
-/// Creates both ends of a mailbox.
+/// Creates both ends of a queue.
 pub(crate) fn events() -> (EventSender, Events) {
     let shared = Arc::<Shared>::default();
     (EventSender { shared: shared.clone() }, Events { shared, taken: VecDeque::new() })
 }
 
 impl EventSender {
-    /// Moves events into the mailbox. Above its bound, the mailbox discards the oldest. Returns false if nobody reads
-    /// it any longer.
+    /// Moves events into the queue, which discards the oldest above its bound. Returns false if nobody reads it any
+    /// longer.
     pub(crate) fn push(&self, news: impl Iterator<Item = Item>) -> bool {
         let mut queue = self.shared.queue();
         if queue.abandoned {
@@ -232,7 +249,7 @@ impl Events {
         self.all_ready().next()
     }
 
-    /// Returns the events that are there already. An endless flood is no endless iterator.
+    /// Returns the events that are there already. The iterator ends even while a flood goes on.
     pub fn all_ready(&mut self) -> impl Iterator<Item = Event> {
         self.ready_updates().filter_map(Update::into_event)
     }
@@ -242,6 +259,7 @@ impl Events {
         Updates(self)
     }
 
+    /// Returns the updates that are there already. It refills only once, or a flood would keep it from ever ending.
     fn ready_updates(&mut self) -> impl Iterator<Item = Update> {
         let mut is_refilled = false;
         iter::from_fn(move || {
@@ -254,11 +272,13 @@ impl Events {
         })
     }
 
+    /// Polls for the next update that `pick` accepts, and drops those before it.
     fn poll<T>(&mut self, cx: &mut Context<'_>, pick: impl Fn(Update) -> Option<T>) -> Poll<Option<T>> {
         let next = |events: &mut Self| iter::from_fn(|| events.take()).find_map(&pick);
         if let Some(event) = next(self) {
             return Poll::Ready(Some(event));
         }
+        // The waker is registered before the queue is read, so that an event in between still wakes the reader.
         self.shared.filled.register(cx.waker());
         let more = self.refill();
         match next(self) {
@@ -282,7 +302,7 @@ impl Events {
         }
     }
 
-    /// Takes all events that wait. Returns true if more may come.
+    /// Takes all events that wait, once `taken` is used up. Returns true if more may come.
     fn refill(&mut self) -> bool {
         if self.taken.capacity() > FULL {
             // The flood is over, or pauses. This returns its memory.

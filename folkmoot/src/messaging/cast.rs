@@ -1,7 +1,11 @@
-//! The way of casts from their callers to the links. The callers frame them, and one write sends many.
+//! Takes casts from their callers to the links. A *cast* is a program's broadcast, which no member keeps.
 //!
-//! There are two ways. A caller that casts rarely sends by itself, which spares the cast a change of threads. If casts
-//! come faster, they gather, and the driver sends all of them. Fewer and longer writes make a flood fast.
+//! Casts are for speed, so they bypass the member's state machine, and callers encode them on their own threads. A rare
+//! cast should arrive soon, while a flood needs few and long writes. So there are two ways:
+//!
+//! - A program casts once a second. Its own thread sends the cast, which spares it a change of threads.
+//! - A program casts in a loop. The casts gather in one batch, and the driver (the member's event loop) sends them in
+//!   one write. While that batch is full, the program waits.
 
 use std::future::poll_fn;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -19,22 +23,25 @@ const FULL_BYTES: usize = 128 * 1024;
 /// The pause after which a caller sends its next cast by itself: several times the duration of a send.
 const NOW_AND_THEN: Duration = Duration::from_micros(100);
 
-/// The casts that wait to be sent: see the module.
+/// The casts that wait to be sent, shared between their callers and the driver.
 #[derive(Debug)]
 pub(crate) struct Casts {
     mesh: Mesh,
     waiting: Mutex<Waiting>,
     /// The receivers. A sender locks them until it has sent its batch, so that casts keep their order.
     partners: Mutex<Vec<PeerId>>,
+    /// Wakes the driver when there are casts for it to send.
     filled: AtomicWaker,
 }
 
 #[derive(Debug, Default)]
 struct Waiting {
     batch: Batch,
+    /// The callers that wait for room in the batch.
     callers: Vec<Waker>,
     /// The last time that a cast met an empty batch.
     begun: Option<Instant>,
+    /// True once the member has left.
     ended: bool,
 }
 
@@ -43,7 +50,7 @@ impl Casts {
         Self { mesh, waiting: Mutex::default(), partners: Mutex::default(), filled: AtomicWaker::new() }
     }
 
-    /// Casts bytes of a checked length, as soon as there is room.
+    /// Casts bytes whose length the caller has checked, as soon as there is room. Fails once the member has left.
     pub(crate) async fn push(&self, bytes: &[u8]) -> Result<(), Ended> {
         poll_fn(|cx| {
             let mut waiting = lock(&self.waiting);
@@ -59,9 +66,11 @@ impl Casts {
             let first = waiting.batch.is_empty();
             let pushed = waiting.batch.push(&[&[CAST], bytes]);
             debug_assert!(pushed.is_ok(), "a cast of checked length is too long");
+            // Only the cast that begins a batch has to see that it is sent. Later ones go along.
             if first {
                 let now = Instant::now();
                 let before = waiting.begun.replace(now);
+                // Sending takes this lock again.
                 drop(waiting);
                 let rare = before.is_none_or(|before| now.saturating_duration_since(before) >= NOW_AND_THEN);
                 if !(rare && self.send_if_free()) {
@@ -78,7 +87,7 @@ impl Casts {
         self.send_to(&lock(&self.partners))
     }
 
-    /// Does the same, unless another thread is sending.
+    /// Like [`send`](Self::send), but returns false instead of waiting if another thread is sending.
     fn send_if_free(&self) -> bool {
         self.partners.try_lock().is_ok_and(|partners| self.send_to(&partners))
     }
@@ -95,6 +104,7 @@ impl Casts {
         any
     }
 
+    /// Takes the batch unless it is empty, and wakes the callers that wait for room.
     fn take(&self) -> Option<Batch> {
         let mut waiting = lock(&self.waiting);
         if waiting.batch.is_empty() {

@@ -1,4 +1,11 @@
-//! The commands of the application and of users.
+//! The requests to send a message or to manage a user, on their way to the driver (the member's event loop).
+//!
+//! Only the driver may touch the member, so other tasks put a request into a channel, along with a channel for the
+//! answer. When Ana's program calls `Node::say("hi")`, that is a [`Submit`] with one text. The driver runs it, and
+//! answers with the message's id.
+//!
+//! A `Submit` may also have many texts, which spares `Node::say_all` a round trip for each. If the backlog of
+//! unconfirmed messages fills up halfway, the `Submit` keeps its place, and the driver runs the rest later.
 
 use std::iter::Peekable;
 use std::vec;
@@ -42,7 +49,7 @@ pub(crate) struct Msg {
 /// The answer about a private message on its way, with the channel for its delivery.
 type Sent = Result<oneshot::Receiver<Delivery>, MsgError>;
 
-/// A command of a user.
+/// A command of a user: somebody who chats through this member without being one.
 #[derive(Debug)]
 pub(crate) enum UserCommand {
     Add { id: PeerId, name: Name, inbox: Inbox, reply: oneshot::Sender<Result<Name, UserRefusal>> },
@@ -51,10 +58,12 @@ pub(crate) enum UserCommand {
     Members(oneshot::Sender<Vec<Member>>),
 }
 
-/// The most messages that wait together. They have no more text than a single message may have.
+/// The most messages in one [`Submit`]. Together they have no more text than a single message may have, so the bound on
+/// the queue of requests also bounds its memory.
 const MAX_TOGETHER: usize = 1000;
 
-/// Takes the next texts that may wait together. Stops before one that cannot be sent.
+/// Takes the texts for the next [`Submit`]. It stops before an invalid text, so the result is empty if that comes
+/// first.
 pub(crate) fn take_together(texts: &mut Peekable<vec::IntoIter<String>>) -> Vec<String> {
     let mut taken = Vec::new();
     let mut bytes = 0;
@@ -92,11 +101,13 @@ impl Submit {
         Ok((line, id))
     }
 
+    /// Adds what a single message replies to, its key and its file. An empty annotation is left out.
     pub(crate) fn annotated(self, annotation: Annotation) -> Self {
         Self { annotation: (annotation != Annotation::default()).then(|| annotation.into()), ..self }
     }
 
-    /// Passes messages on to the member. Returns `None` if its backlog is full before the last.
+    /// Passes the messages on to the member, until one fails. Returns `None` if its backlog is full before the last,
+    /// and must then be called again once there is room.
     pub(crate) fn run(&mut self, member: &mut member::Member, now: Now) -> Option<Result<(), SayError>> {
         while let Some(text) = self.texts.next() {
             match member.say(self.author, text, self.annotation.take().as_deref(), now) {
@@ -110,10 +121,12 @@ impl Submit {
         Some(Ok(()))
     }
 
+    /// Returns false if the caller has stopped waiting.
     pub(crate) fn is_awaited(&self) -> bool {
         !self.reply.is_canceled()
     }
 
+    /// Tells the caller which messages were sent, and the error of the next one, if any.
     pub(crate) fn finish(self, outcome: Result<(), SayError>) {
         let _ = self.reply.send((self.said, outcome));
     }

@@ -1,4 +1,11 @@
-//! Private lines on their way to the users of this member.
+//! Passes private messages to the users of this member, and reports whether each has arrived.
+//!
+//! A *user* chats through a member without being one, as a client of the gateway does. When Ana writes to the user
+//! Dora, the message has not arrived just because Dora's member has it: Dora's connection may break first. So the
+//! program gets a [`PrivateLine`], and accepts it once it has passed it on. Only then is Ana told that it was
+//! delivered.
+//!
+//! The report is sent when the `PrivateLine` is dropped, so every message has exactly one, however it ends.
 
 use std::pin::Pin;
 use std::task::{Context, Poll};
@@ -20,7 +27,9 @@ const MAX_PRIVATE_LINES: usize = 1024;
 #[derive(Debug)]
 pub struct PrivateLine {
     private: Private,
+    /// The member that has sent the message, and waits for the report.
     sender: PeerId,
+    /// True once the program has accepted it.
     taken: bool,
     notices: Notices,
 }

@@ -1,4 +1,10 @@
-//! Questions about the history, and their answers.
+//! The queries for a page of the chat's history, and the pages that answer them.
+//!
+//! A history is too long to read at once, so a reader goes through it in pages. To scroll back, Ana's client asks for
+//! `Query::Last(50)`, and then for `Query::Before(index, 50)` with the index of the first message that it got.
+//!
+//! A message gets its index only when the group confirms it. Without a quorum, a whole page may have none, and
+//! [`Query::Beyond`] then continues from a message's id instead.
 
 use chat::{Annotation, Parts, RoomName};
 use group::{Direction, Line, Page, Timestamp};
@@ -127,6 +133,7 @@ impl Query {
         matches!(self, Self::Last(_) | Self::Search(.., None) | Self::Matching(.., None))
     }
 
+    /// Returns the way in which the query reads, and the index at which it begins.
     pub(crate) fn direction(&self) -> Direction {
         match self {
             Self::From(from, _) => Direction::Forward(*from),
@@ -147,6 +154,9 @@ impl Query {
     }
 
     /// Returns the query for up to `most` messages beyond a page that this one brought, unless the page is empty.
+    ///
+    /// It continues from an index where it can. If the page ends in unconfirmed messages, it also names the outermost
+    /// of those, which no index could skip.
     pub(crate) fn beyond(&self, page: &Page, most: usize) -> Option<Self> {
         let indexes = page.lines.iter().filter_map(|line| line.index);
         let (next, unconfirmed) = if let Self::From(from, _) = self.base() {

@@ -1,4 +1,16 @@
-//! Users: people who take part in the chat through this member, and have no peer of their own.
+//! Lets people take part in the chat through this member, without running one of their own.
+//!
+//! Such a *user* may be a client of the gateway, a guest in a browser, or somebody in another chat that a program
+//! relays. As members they would each need links to everybody, and would vote. As users they add nothing but a name.
+//!
+//! Suppose that Dora connects. [`Users::add`] asks the driver (the member's event loop) to have the leader admit her
+//! name, and returns her handle, a [`User`]. The handle reaches the driver through three channels, which all users
+//! share:
+//!
+//! - Her public messages, called *lines* here, wait in a bounded one. The driver stops reading it while the group
+//!   cannot take more messages.
+//! - Her other commands, such as a private message, have a bounded one of their own, so that they go on meanwhile.
+//! - Her end is a notice, in one without a bound, because it is sent by a `Drop`, which cannot wait for room.
 
 use std::future::poll_fn;
 use std::sync::Arc;
@@ -18,7 +30,7 @@ use crate::messaging::commands::{Msg, Submit, UserCommand};
 use crate::messaging::inbox::{Inbox, PrivateLines};
 use crate::notice::{Notice, Notices};
 
-/// The most commands of users, and the most of their lines, that wait before their callers do.
+/// The most commands of users that wait for the driver, and also the most of their messages. Further callers wait.
 const USER_QUEUE: usize = 256;
 
 /// A user of this member: a person who takes part in the chat, and has no peer of their own. See
@@ -55,14 +67,14 @@ pub struct User {
     place: Arc<Place>,
 }
 
-/// A user's place in the chat, which its drop frees.
+/// What the clones of a [`User`] share. Dropping it takes the user out of the chat, and frees the name.
 #[derive(Debug)]
 struct Place {
     id: PeerId,
     users: Users,
 }
 
-/// The way of users' commands to the driver. It does not keep the member in its group.
+/// The sending ends of the users' channels. Unlike a `Node`, it does not keep the member in its group.
 #[derive(Clone, Debug)]
 pub(crate) struct Users {
     /// The member through which they take part.
@@ -78,14 +90,16 @@ pub(crate) struct UserInputs {
     pub(crate) commands: Receiver<UserCommand>,
     pub(crate) lines: Receiver<Submit>,
     pub(crate) notices: Receiver<Notice>,
-    /// The driver's task. One signal for all three costs less than to wait for each.
+    /// Wakes the driver. One signal for all three channels costs less than waiting for each.
     pub(crate) driver: Arc<AtomicWaker>,
 }
 
 impl UserInputs {
-    /// Waits until there is input. Lines do not count unless the driver `takes_lines`.
+    /// Waits until a channel has input. Public messages count only if the driver `takes_lines`, or it would wake for
+    /// input that it leaves there.
     pub(crate) async fn filled(&self, takes_lines: bool) {
         poll_fn(|cx| {
+            // The waker is registered first, so that input which arrives during the checks still wakes the driver.
             self.driver.register(cx.waker());
             let has_line = takes_lines && !self.lines.is_empty();
             let is_filled = has_line || !self.commands.is_empty() || !self.notices.is_empty();
@@ -95,7 +109,7 @@ impl UserInputs {
     }
 }
 
-/// Creates both ends of the way of the commands of a member's users.
+/// Creates both ends of the channels for the users of the member `home`.
 pub(crate) fn users(home: PeerId) -> (Users, UserInputs) {
     let (command_sender, commands) = async_channel::bounded(USER_QUEUE);
     let (line_sender, lines) = async_channel::bounded(USER_QUEUE);
@@ -128,6 +142,7 @@ impl User {
         said.await
     }
 
+    /// Queues a public message for the driver. The outcome comes through the channel in `line`.
     pub(crate) async fn submit(&self, line: Submit) -> Result<(), Ended> {
         self.place.users.lines.send(line).await.map_err(|_| Ended)?;
         self.place.users.notices.wake_driver();
@@ -188,6 +203,7 @@ impl User {
 }
 
 impl Place {
+    /// Tells the driver that the user is gone. `caller` is answered once the driver has handled that.
     fn end(&self, why: Unreachable, caller: Option<oneshot::Sender<()>>) {
         self.users.notices.send(Notice::Gone { id: self.id, why, caller });
     }
@@ -195,7 +211,7 @@ impl Place {
 
 impl Drop for Place {
     fn drop(&mut self) {
-        // After another end, this one changes nothing.
+        // If the user has left already, the driver ignores this second notice.
         self.end(Unreachable::Left, None);
     }
 }
@@ -206,10 +222,11 @@ impl Users {
         chat::Person(rand::random()).user_id(self.home, chat::CLIENT_SERIAL)
     }
 
-    /// Brings a user into the chat: see [`Node::add_user`](crate::Node::add_user). The id is a new one.
+    /// Brings a user into the chat, under an id that nobody has had: see [`Node::add_user`](crate::Node::add_user).
     pub(crate) async fn add(&self, id: PeerId, name: Name) -> Result<(User, PrivateLines), UserRefusal> {
         let (inbox, lines) = Inbox::new(self.notices.clone());
-        // If the caller drops this future, the place tells the driver that nobody waits.
+        // This exists before the request is sent. If the caller drops this future, its drop takes the user out again,
+        // who would otherwise keep the name without anybody behind it.
         let place = Arc::new(Place { id, users: self.clone() });
         let (reply, admitted) = oneshot::channel();
         self.send(UserCommand::Add { id, name, inbox, reply }).await?;

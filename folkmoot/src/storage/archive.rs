@@ -1,5 +1,19 @@
-//! Reads of the stored history. The last entries come from memory, because the disk may lack confirmed ones, or have others
-//! in their indexes that the group has overruled.
+//! Reads the chat's history at a member with a data directory, by joining what is on the disk with what is in memory.
+//!
+//! Neither has all of it. Memory holds only the latest entries of the log. The disk is written in the background, so it
+//! may lack the latest confirmed entries, or still have others at their indexes that the group has overruled. So memory
+//! decides from its first index on, and the disk is believed only before that.
+//!
+//! Suppose that memory begins at index 5, and Ana asks for the last ten messages:
+//!
+//! ```text
+//! disk     3 4 5 6      its 6 was overruled, and 7 is not written yet
+//! memory       5 6 7
+//! answer   3 4 5 6 7    3 and 4 from the disk, the rest from memory
+//! ```
+//!
+//! Each method takes what it needs from memory at once, and returns a future that borrows nothing. So the caller waits
+//! for the disk, and the member's event loop does not. The module `pages` joins the two parts.
 
 use futures::FutureExt as _;
 use futures::future::{BoxFuture, ready};
@@ -11,11 +25,13 @@ use store::Store;
 use super::pages;
 use crate::messaging::query::Query;
 
+/// A store, as the source of the older part of the history. The `Group` that each method takes has the part in memory.
 #[derive(Clone, Copy)]
 pub(crate) struct Archive<'a>(pub(crate) &'a Store);
 
 impl Archive<'_> {
-    /// Only searches use the `filter`.
+    /// Returns a page of chat messages. Only a search uses `filter`, which selects a room. Other queries about one room
+    /// go to `rooms::page`.
     pub(crate) fn lines(
         self,
         query: Query,
@@ -41,18 +57,21 @@ impl Archive<'_> {
             Query::Matching(query, most, before) => {
                 return self.search(Pattern::parse(&query), filter, most, before, group);
             }
+            // The caller has dealt with the message beyond which the query continues, so only the inner query is left.
             Query::Beyond(_, query) => return self.lines(*query, filter, group),
         };
         async move { Ok(pages::page(&query, memory, last, older.await?)) }.boxed()
     }
 
-    /// Returns a message, with true if a user wrote it. Memory is searched only for what the disk may lack.
+    /// Looks up a message by its id. The flag is true if a user wrote it rather than a member.
     pub(crate) fn find(
         self,
         id: MessageId,
         group: &Group,
     ) -> BoxFuture<'static, Result<Option<(Line, bool)>, HistoryError>> {
-        // After a merge, a write that is under way may replace any of the entries on disk.
+        // Memory is searched only for what the disk may lack. That is usually what lies between the lengths that the
+        // group and the disk know as confirmed. But after a merge of two histories, a write that is under way may
+        // replace any of the entries on disk, so during a write all of memory is searched.
         let is_writing = self.0.oldest_unwritten().is_some();
         let unwritten = if is_writing { u64::MAX } else { group.confirmed().abs_diff(self.0.displaced().0) };
         match group.find_recent(id, usize::try_from(unwritten).unwrap_or(usize::MAX)) {
@@ -61,7 +80,8 @@ impl Archive<'_> {
         }
     }
 
-    /// Returns an index from `from` on, up to which no message was sent at or after a time.
+    /// Returns an index from `from` on, up to which no message was sent at or after `time`. A reader who wants the
+    /// messages since that time can begin there.
     pub(crate) fn skip_to(
         self,
         time: Timestamp,
@@ -70,11 +90,13 @@ impl Archive<'_> {
     ) -> impl Future<Output = Result<Index, HistoryError>> + Send + use<> {
         let stored = self.0.messages().skip_to(time, from);
         let recent = group.first_sent_since(time, from);
+        // The first such message may be in either place, so the earlier index is the one that skips nothing.
         async move { Ok(stored.await?.min(recent)) }
     }
 
-    /// A search takes a while, so it looks at the memory on the thread that searches the disk. Stranded messages have no
-    /// index, and come with the first page.
+    /// Finds the last `most` messages that match a pattern, before the index `before` if there is one.
+    ///
+    /// A search takes a while, so even the messages in memory are searched on the thread that searches the disk.
     fn search(
         self,
         pattern: Result<Pattern, HistoryError>,
@@ -88,6 +110,8 @@ impl Archive<'_> {
             Err(invalid) => return ready(Err(invalid)).boxed(),
         };
         let recent = before.into_iter().fold(group.searchable(), Searchable::before);
+        // A merge can leave messages on this disk that are not in the history. These *stranded* messages have no index
+        // by which a later page could reach them, so they come with the first page.
         let has_stranded = before.is_none() && self.0.displaced().1.stranded > 0;
         let stranded = has_stranded.then(|| self.0.patterns().search_stranded(pattern.clone(), most));
         let end = before.map_or(u64::MAX, Index::number).min(recent.first());
@@ -102,7 +126,8 @@ impl Archive<'_> {
         .boxed()
     }
 
-    /// Returns programs' own entries from an index on.
+    /// Returns up to `most` of the entries that programs have appended with `Node::append`, from the index `from` on.
+    /// The caller has read memory already: it begins at the index `memory`, and `last` are the entries from there.
     pub(crate) fn own_entries(
         self,
         from: Index,

@@ -1,4 +1,11 @@
-//! The reads and maintenance writes whose results go back to the member.
+//! The work for the disk that has a result: reads, syncs and maintenance.
+//!
+//! The member must not wait for its disk. Suppose that host b returns after a day, and needs entries that its leader
+//! has only on the disk. The leader's storage queues a [`Job::ReadForPeer`], and starts it once the earlier writes are
+//! done. The job's future yields a [`Done::ReadForPeer`], which the driver (the member's event loop) takes as an input
+//! in a later turn.
+//!
+//! A job never returns an error. Each says in its result what the member should make of a failure.
 
 use std::ops::Range;
 use std::time::Instant;
@@ -18,10 +25,12 @@ use tracing::warn;
 
 const LOG_TARGET: &str = "node::storage::jobs";
 
+/// Work for the store.
 #[derive(Debug)]
 pub(crate) enum Job {
     /// Read the entries that a peer lacks. After an error there are none, and the peer will ask again.
     ReadForPeer(Read<PeerId>),
+    /// Read the confirmed messages of a history that has lost a merge, so that they can be offered to the leader again.
     ReadDisplaced(DisplacedRead),
     /// Read the entries after this index for the list of alerts.
     ReadLog(u64),
@@ -35,6 +44,7 @@ pub(crate) enum Job {
     ReadForState(u64),
     /// Read the log's latest snapshot before this index for the keyspace.
     FindStart(u64),
+    /// Measure the log, and find the part that is beyond the limit of `--keep`.
     Measure(Keep),
     /// Take a part of the log out of the search index, before it is deleted.
     Unindex(Expired),
@@ -44,49 +54,60 @@ pub(crate) enum Job {
         erasure: Erasure,
         flushed: Instant,
     },
+    /// Tell the store that this run deletes old messages, so that it clears its files of any that a killed run has
+    /// left.
     NoteLimit,
+    /// Store the ids of the founders, which identify a group with fixed voters.
     SaveCharter(Charter),
+    /// Store what identifies a restored group without fixed voters.
     SaveOrigin(Origin),
+    /// Sync for the state machine, and report the confirmed index that the disk has.
     Sync,
     /// Sync, with no result for the member. The store measures how long that takes.
     Probe,
+    /// Give up a damaged store. The next start moves it aside.
     Quarantine,
     /// Make the batches that were submitted until `flushed` survive a loss of power.
     SyncMessages {
         barrier: Barrier,
         flushed: Instant,
     },
-    /// Answer once those batches are written.
+    /// Answer `caller` once the batches that were submitted until `flushed` are written, without a sync.
     AwaitMessages {
         caller: oneshot::Sender<()>,
         flushed: Instant,
     },
-    /// Return this barrier once the chat's records so far are written.
+    /// Hand this barrier back to the member once the chat's records so far are written.
     WriteRecords(Barrier),
 }
 
 /// The result of a [`Job`].
 pub(crate) enum Done {
     ReadForPeer(Read<PeerId>, Continuation),
+    /// The messages are `None` if they could not be read.
     ReadDisplaced(DisplacedRead, Option<Vec<Say>>),
     ReadLog(StoredLog),
     ReadArchive(PeerId, Option<ArchivePage>),
     ArchiveStored,
+    /// The result of a job for the state machine.
     State(Outcome),
     /// The bytes in use, and the part of the log that has expired.
     Measured(u64, Option<Expired>),
     Unindexed(Expired),
-    /// False if nothing was deleted.
+    /// The trimming of the log has ended, with false if nothing was deleted.
     Deleted(bool),
     /// An erasure has further steps.
     Erasing(Erasure),
-    /// It has ended, with false if it has failed.
+    /// An erasure has ended, with false if it has failed.
     Erased(bool),
+    /// A charter or an origin is on the disk.
     StanceSaved,
+    /// The disk has passed a barrier. `is_stored` is false if the write before it has failed.
     Flushed {
         barrier: Barrier,
         is_stored: bool,
     },
+    /// The member has nothing to learn from this job.
     Nothing,
 }
 
@@ -99,7 +120,8 @@ impl Job {
         )
     }
 
-    /// Returns true if the job is a write that goes with the store's next batch.
+    /// Returns true if the job is a write that goes with the store's next batch. The caller must then submit a batch,
+    /// even an empty one, or the job would wait until something else is written.
     pub(super) fn needs_batch(&self) -> bool {
         if let Self::Erase { erasure, .. } = self {
             return erasure.needs_batch();
@@ -118,6 +140,7 @@ impl Job {
         )
     }
 
+    /// Hands the job to the store, and returns the future of its result.
     pub(super) fn start(self, store: &Store) -> BoxFuture<'static, Done> {
         let upkeep = store.upkeep();
         match self {
@@ -146,6 +169,7 @@ impl Job {
                 );
                 Done::ReadArchive(peer, page.unwrap_or_default())
             }),
+            // `Storage::start_job` has held this job back until the page was written, so nothing is left to wait for.
             Self::AwaitArchive { .. } => ready(Done::ArchiveStored).boxed(),
             Self::ReadForState(index) => {
                 then(store.entries_after(index, MAX_MESSAGE_ENTRIES, MAX_MESSAGE_BYTES), |entries| {
@@ -188,6 +212,7 @@ impl Job {
                 None => Done::Nothing,
             }),
             Self::WriteRecords(barrier) => {
+                // Saving no records resolves when the next batch is written, and with it all records before.
                 then(store.save_records(Vec::new()), move |is_stored| Done::Flushed { barrier, is_stored })
             }
             Self::AwaitMessages { caller, .. } => then(store.save_records(Vec::new()), |_| {
@@ -198,6 +223,7 @@ impl Job {
     }
 }
 
+/// Turns the outcome of a job into a [`Done`], and boxes the future.
 fn then<T>(
     job: impl Future<Output = T> + Send + 'static,
     done: impl FnOnce(T) -> Done + Send + 'static,

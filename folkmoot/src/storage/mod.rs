@@ -1,4 +1,18 @@
-//! A member's data directory. Batches and jobs go in and results come back, and the driver waits for neither.
+//! Carries out a member's writes and reads on its data directory, without ever making it wait for the disk.
+//!
+//! The crate `store` does the I/O on threads of its own. This module decides when each write goes there, and keeps
+//! reads and syncs behind the writes on which they depend. There are three kinds of work:
+//!
+//! - **Writes of the log** are submitted at once, because a vote waits for each. They are numbered by a *ticket*, which
+//!   the store reports back when the write is done.
+//! - **Writes that nobody waits for** gather for up to 50 ms, and share one batch: see [`Storage::write_behind`].
+//! - **Jobs** have a result for the member, as a read or a sync has. Each waits here until the writes before it are
+//!   done.
+//!
+//! Suppose that Ana says "hi". Her member asks to keep the unconfirmed message, which goes into the cache `pending`. A
+//! moment later the leader sends it as an entry of the log, which is written with ticket 7. Once a quorum has that
+//! entry, the cached copy is dropped, usually without ever being written. Only the new confirmed index is left to write
+//! behind.
 
 mod archive;
 mod jobs;
@@ -34,8 +48,8 @@ use crate::status::reports::Disk;
 
 const LOG_TARGET: &str = "node::storage";
 
-/// The longest delay before the disk has an unconfirmed message, or the mark of a confirmed one. If more messages follow,
-/// their write contains the mark.
+/// The longest delay before the disk gets an unconfirmed message, or a new confirmed index. If more messages follow in
+/// that time, their write carries the index, which then costs no write of its own.
 const FLUSH_AFTER: Duration = Duration::from_millis(50);
 
 /// A data directory in use.
@@ -43,14 +57,17 @@ const FLUSH_AFTER: Duration = Duration::from_millis(50);
 pub(crate) struct Storage {
     store: Store,
     path: PathBuf,
+    /// The limit of `--keep`, beyond which old entries are deleted.
     keep: Option<Keep>,
-    /// The tickets of the log's last write, and of the last that is done.
+    /// The ticket of the log's last write.
     ticket: u64,
+    /// The ticket of the last write that the store has finished.
     written: u64,
     overflow: Overflow,
     /// The jobs that have not started, each with the ticket that it waits for.
     jobs: VecDeque<(u64, Job)>,
     pending: Pending,
+    /// The time at which the writes that nobody waits for are due, if there are any.
     flush_at: Option<Instant>,
     /// When the last record that [delays an exit](chat::Record::delays_exit) was submitted, until it is written.
     vital_at: Option<Instant>,
@@ -60,7 +77,8 @@ pub(crate) struct Storage {
     unmarked: Option<u64>,
     /// The version of the last roster that was submitted.
     roster_version: Option<(Epoch<PeerId>, u64)>,
-    /// The confirmed length when the last salvage ended. Its counts are final once the disk has marked that.
+    /// The confirmed length at which this member had offered all displaced entries to the leader again. See
+    /// [`Storage::salvaged`].
     salvaged_at: Option<u64>,
     /// The error of a write that the store is trying again.
     error: Option<String>,
@@ -69,13 +87,16 @@ pub(crate) struct Storage {
 }
 
 impl Storage {
+    /// Locks and opens a data directory. Also returns the channel of the store's reports, and what earlier runs have
+    /// left.
     pub(crate) async fn open(path: &Path, keep: Option<Keep>) -> Result<(Self, Receiver<Event>, Saved), OpenError> {
         let directory = path.to_owned();
         let unusable = |why| OpenError { path: path.to_owned(), why };
         // The store checks its whole database, which may take minutes.
         let opened = runtime::spawn_blocking(move || Store::open(&directory)).await;
         let Opened { store, events, found } = opened.map_err(|_| unusable(Unusable::Short(Shortage::Threads)))??;
-        // The quorum may need this member, which therefore decides when to leave.
+        // Damage that a read finds must not end the member at once, because the quorum may need it. The member decides
+        // itself when to leave.
         store.tolerate_damage();
         let saved = Saved::read(found, &store).await.map_err(unusable)?;
         let storage = Self {
@@ -103,9 +124,12 @@ impl Storage {
     pub(crate) fn carry_out(&mut self, action: DiskAction) {
         match action {
             DiskAction::Write(write) => {
+                // Some changes of the unconfirmed messages must not be overtaken by a write that enters another
+                // history.
                 if self.pending.must_precede(&write) {
                     self.flush();
                 }
+                // The write may carry a confirmed index, which then needs no flush of its own.
                 let mark = |op: &Op<PeerId>| if let Op::Decided(index) = op { Some(*index) } else { None };
                 self.ticket = write.ticket;
                 self.marked = write.ops.iter().rev().find_map(mark).unwrap_or(self.marked);
@@ -129,6 +153,7 @@ impl Storage {
             DiskAction::StoreOrigin(origin) => self.push(Job::SaveOrigin(origin)),
             DiskAction::StoreWitness { record, is_urgent } => {
                 self.store.upkeep().save_witness(record);
+                // The record only rides with the next batch. A probe is such a batch, and is synced.
                 if is_urgent {
                     self.push(Job::Probe);
                 } else if self.trouble.is_none() {
@@ -140,6 +165,8 @@ impl Storage {
                 self.flush_at.get_or_insert_with(|| Instant::now() + FLUSH_AFTER);
             }
             DiskAction::StoreUpgrade(record) => {
+                // Level 4 shuts the previous release out of this directory, and is the only one that needs a sync of
+                // its own.
                 let has_risen = Level::FOUR <= record.level;
                 self.store.upkeep().save_upgrade(record);
                 if has_risen {
@@ -169,6 +196,7 @@ impl Storage {
             }
             DiskAction::Store(records) => {
                 let is_vital = records.iter().any(chat::Record::delays_exit);
+                // Dropping the future cancels nothing. The records go with the next batch, so an empty one follows.
                 drop(self.store.save_records(records));
                 self.submit(Batch::default());
                 self.vital_at = is_vital.then(Instant::now).or(self.vital_at);
@@ -176,14 +204,16 @@ impl Storage {
         }
     }
 
-    /// Submits the unconfirmed messages without the usual delay, and returns the time for a job that waits for them.
+    /// Submits the unconfirmed messages without the usual delay. Returns the time to put into a job that must wait for
+    /// them.
     pub(crate) fn flush(&mut self) -> Instant {
         let batch = self.pending.take_batch();
         self.submit(batch);
         Instant::now()
     }
 
-    /// Makes the next run's number higher than that of a run on another copy of this directory.
+    /// Makes the number of the next run (one start of the member) higher than that of a run on another copy of this
+    /// directory. Peers ignore a run whose number is lower than one that they know.
     pub(crate) fn save_run_elsewhere(&mut self, run: Incarnation) {
         self.store.upkeep().save_run_elsewhere(run);
         self.submit(Batch::default());
@@ -198,7 +228,7 @@ impl Storage {
         self.jobs.push_back((if job.follows_writes() { self.ticket } else { 0 }, job));
     }
 
-    /// Starts the next job that need not wait.
+    /// Starts the first job whose earlier writes are done. It may overtake jobs that still wait.
     pub(crate) fn start_job(&mut self) -> Option<BoxFuture<'static, Done>> {
         let position = self.jobs.iter().position(|(ticket, job)| match job {
             // Batches of unconfirmed messages have no tickets of their own, and a sync could overtake them.
@@ -228,7 +258,8 @@ impl Storage {
         self.overflow.drain(&self.store);
     }
 
-    /// Writes what nobody waits for, if it is due: unconfirmed messages, the confirmed index, and a changed roster.
+    /// Writes what nobody waits for, if it is due: unconfirmed messages, the confirmed index, and a changed roster (the
+    /// leader's list of members). A new roster is due at once, and takes the rest along.
     pub(crate) fn write_behind(&mut self, group: &Group, now: Instant) {
         self.unmarked = Some(group.confirmed()).filter(|confirmed| *confirmed != self.marked);
         if self.unmarked.is_some() {
@@ -251,13 +282,14 @@ impl Storage {
         self.submit(batch);
     }
 
-    /// Returns true if a leaving member should wait for the disk, even if that is slow.
+    /// Returns true if a leaving member should wait for the disk, even if that is slow. Otherwise a once-key could be
+    /// used up unnoticed, or a retracted text could stay on the disk. A disk that has failed is not waited for.
     pub(crate) fn delays_exit(&mut self, is_erasing: bool) -> bool {
         self.vital_at = self.vital_at.filter(|at| !self.has_written(*at));
         (self.vital_at.is_some() || is_erasing) && self.trouble.is_none()
     }
 
-    /// Returns true if all that was submitted until a time is written. It may not be synchronised yet.
+    /// Returns true if all that was submitted until a time is written. It may not be synced yet.
     fn has_written(&self, until: Instant) -> bool {
         self.overflow.is_empty() && self.store.oldest_unwritten().is_none_or(|oldest| oldest > until)
     }
@@ -279,7 +311,11 @@ impl Storage {
         Some(group::Event::Disk { trouble: self.trouble.clone() })
     }
 
-    /// Returns what has become of the displaced entries, if there were any and the outcome is final.
+    /// Returns what has become of the entries that a merge has displaced, if there were any and the outcome is final.
+    ///
+    /// When its history loses a merge, a member offers that history's entries to the leader again, which is called
+    /// *salvaging*. The store's counts are as of the confirmed index on the disk, so they are final only once that has
+    /// reached the index at which the salvage ended.
     pub(crate) fn salvaged(&mut self, group: &Group) -> Option<Displaced> {
         self.salvaged_at = if group.is_salvaging() { None } else { self.salvaged_at.or(Some(group.confirmed())) };
         let (marked, counts) = self.store.displaced();
@@ -307,7 +343,8 @@ impl Storage {
         }
     }
 
-    /// Writes the batches in the store's queue, and what waits for a flush if there is room. Then releases the directory.
+    /// Writes the batches in the store's queue, and what waits for a flush if there is room. Then releases the
+    /// directory.
     pub(crate) async fn close(mut self) {
         if let Some(trouble) = &self.trouble {
             tracing::warn!(
@@ -333,10 +370,12 @@ impl Storage {
         self.overflow.refusal().map(|what| Event::Damaged { what: self.store.damage().unwrap_or(what).into() })
     }
 
+    /// Returns what is wrong with the store, if a read or an audit has found damage.
     pub(crate) fn damage(&self) -> Option<&str> {
         self.store.damage()
     }
 
+    /// Checks the whole store for damage. [`audit_report`](Self::audit_report) has the result.
     pub(crate) fn audit(&self) -> impl Future<Output = ()> + Send + use<> {
         self.store.audit()
     }
@@ -363,11 +402,12 @@ impl Storage {
         Archive(&self.store)
     }
 
-    /// Returns the times that the disk has taken.
+    /// Returns how long the disk's syncs have taken.
     pub(crate) fn syncs(&self) -> Syncs {
         self.store.syncs()
     }
 
+    /// Gives the store a batch, behind all earlier ones. Every batch carries the ticket of the log's last write.
     fn submit(&mut self, batch: Batch) {
         self.overflow.submit(Batch { ticket: self.ticket, ..batch }, self.error.is_some(), &self.store);
     }

@@ -1,4 +1,9 @@
-//! The batches that do not fit into the store's queue yet, and the limit at which the member gives up on its disk.
+//! Holds the batches that do not fit into the store's queue yet, and decides when the member gives up on its disk.
+//!
+//! The member never waits for its disk, and the store's queue is bounded. Suppose that the disk of host a fills up
+//! while the group chats on. Its batches then wait here, in their order, and are written when somebody has made room.
+//! That must not fill the memory, so at a limit they are all dropped, and the member leaves with the reason in
+//! [`Overflow::refusal`].
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
@@ -11,8 +16,10 @@ const MAX_FAILING_BYTES: usize = 64 << 20;
 /// The most bytes that wait while the disk is slow, or does not answer at all.
 const MAX_BEHIND_BYTES: usize = 512 << 20;
 
+/// The batches that wait for room in the store's queue.
 #[derive(Debug, Default)]
 pub(super) struct Overflow {
+    /// Each has the time since which it waits.
     batches: VecDeque<(Instant, Batch)>,
     bytes: usize,
     /// The reason why the store gets no more batches. None may follow a refused one, which would then seem written.
@@ -20,11 +27,12 @@ pub(super) struct Overflow {
 }
 
 impl Overflow {
+    /// Returns true if the store has got every batch so far. After a refusal that is never true again.
     pub(super) fn is_empty(&self) -> bool {
         self.batches.is_empty() && self.refusal.is_none()
     }
 
-    /// Submits a batch after all that wait.
+    /// Submits a batch after all that wait. `is_failing` is true while the store's writes end in errors.
     pub(super) fn submit(&mut self, batch: Batch, is_failing: bool, store: &Store) {
         if self.refusal.is_some() {
             return;
@@ -57,6 +65,7 @@ impl Overflow {
         self.batches.front().map(|(since, _)| since.elapsed()).unwrap_or_default()
     }
 
+    /// Returns why the member must leave, once it has given up on its disk.
     pub(super) fn refusal(&self) -> Option<&String> {
         self.refusal.as_ref()
     }
@@ -71,6 +80,7 @@ impl Overflow {
         None
     }
 
+    /// Gives up on the disk, and frees the batches that wait.
     fn refuse(&mut self, why: String) {
         *self = Self { refusal: Some(why), ..Self::default() };
     }

@@ -1,15 +1,21 @@
-//! The union of the messages on disk and the newer ones in memory.
+//! Joins a page of messages from the disk with the newer ones from memory (pure).
 //!
-//! The memory has the last indexes, from the index `memory` on. The disk may lack confirmed messages there, or have others
-//! that the group has overruled.
+//! Memory has the end of the log, from the index `memory` on. The disk is written in the background, so from there on
+//! it may lack confirmed messages, or have others that the group has overruled. Its messages therefore count only
+//! before `memory`.
+//!
+//! If `memory` is 5, the disk returns 4, 5 and 6, and memory has messages at 5 and 7, the page is 4, 5 and 7. Index 6
+//! has gone to an entry that is no message.
 
 use std::collections::BTreeSet;
 
 use group::{HistoryQuery, Line, Page};
 
-/// Returns a page with the messages on disk before the index `memory`, and the `last` ones from memory.
+/// Returns the page that `query` asks for, from the messages `found` on disk and the `last` ones from memory.
 pub(super) fn page(query: &HistoryQuery, memory: u64, last: Page, found: Page) -> Page {
     let is_older = |line: &Line| line.index.is_some_and(|index| index.number() < memory);
+    // If the disk's page ends before it has reached `memory`, appending the messages from memory would skip those in
+    // between.
     let is_cut = found.more && found.lines.last().is_some_and(is_older);
     let mut lines = found.lines;
     lines.retain(is_older);
@@ -32,7 +38,8 @@ pub(super) fn page(query: &HistoryQuery, memory: u64, last: Page, found: Page) -
     }
 }
 
-/// Merges stranded messages into the results of a search by their time, and keeps the last `most`.
+/// Merges stranded messages into the results of a search, and keeps the last `most`. A stranded message is on this disk
+/// but not in the history, as can happen after a merge. It has no index, so its time gives its position.
 pub(super) fn with_stranded(mut page: Page, stranded: Page, most: usize) -> Page {
     let found: BTreeSet<_> = page.lines.iter().map(|line| line.message.id).collect();
     for line in stranded.lines.into_iter().filter(|line| !found.contains(&line.message.id)) {

@@ -1,4 +1,11 @@
-//! The write-behind cache of unconfirmed messages. Most are confirmed before their write is due, and then need none.
+//! The write-behind cache of unconfirmed messages.
+//!
+//! A message must survive a restart even while the group cannot confirm it, so the disk has a table for such messages,
+//! the *pool*. But most are confirmed almost at once, and are then stored in the log anyway. So changes to the pool
+//! gather here until the storage takes them as one batch.
+//!
+//! If Ana's message is confirmed before that, it is added here and removed again, and costs no write. If her group has
+//! no quorum, the next batch writes it, and a batch after its confirmation deletes it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -7,17 +14,22 @@ use history::{MessageId, Op, Say, Session, Write};
 use overlay::PeerId;
 use store::Batch;
 
+/// The changes that the stored pool still lacks.
 #[derive(Debug, Default)]
 pub(super) struct Pending {
+    /// The messages that the next batch adds.
     unwritten: BTreeMap<MessageId, Say>,
+    /// The messages that earlier batches have added.
     written: BTreeSet<MessageId>,
-    /// The written messages that are confirmed by now.
+    /// The written messages that the next batch deletes, because they are confirmed by now.
     obsolete: Vec<MessageId>,
-    /// True if a placeholder has yet to replace a write.
+    /// True if `unwritten` has a placeholder. That is a message without its body, which replaces a program's write when
+    /// the member changes to another history.
     has_placeholders: bool,
 }
 
 impl Pending {
+    /// Begins with the messages that the disk has from the last run.
     pub(super) fn new(written: &[Say]) -> Self {
         Self { written: written.iter().map(|say| say.id).collect(), ..Self::default() }
     }
@@ -27,6 +39,7 @@ impl Pending {
         self.unwritten.extend(messages.lines().map(|say| (say.id, say)));
     }
 
+    /// Forgets the messages with these numbers from one run of an author.
     pub(super) fn remove(&mut self, session: Session, numbers: Range<u64>) {
         for id in numbers.map(|number| MessageId { session, number }) {
             self.unwritten.remove(&id);
@@ -36,8 +49,10 @@ impl Pending {
         }
     }
 
-    /// Returns true if the changes must reach the disk before this write, which may enter another history. After a
-    /// crash in between, the writes of the former history would be confirmed there.
+    /// Returns true if the changes must reach the disk before this write of the log, which may enter another history.
+    ///
+    /// After a crash in between, the stored pool would still have the writes that were meant for the former history.
+    /// They would be confirmed in the new one, and overwrite newer values there.
     pub(super) fn must_precede(&self, write: &Write<PeerId>) -> bool {
         self.has_placeholders || write.ops.iter().any(|op| matches!(op, Op::Left(_)))
     }

@@ -1,4 +1,8 @@
-//! Pages of one room: from the disk, if there is one, up to the first index in memory, and from memory after it.
+//! Reads a page of one room's messages.
+//!
+//! All rooms share one history, and a message's room is a label in its text, as in `[#db] disk full`. So a page of the
+//! room `db` is a page of the history through a filter. The disk, if there is one, supplies the messages before the
+//! first index in memory, and memory the rest, because the disk may lag behind.
 
 use futures::FutureExt as _;
 use futures::future::{BoxFuture, OptionFuture};
@@ -10,7 +14,8 @@ use transport::runtime;
 use super::pages;
 use crate::messaging::query::Query;
 
-/// Returns `None` for a search, which takes its filter with its pattern.
+/// Returns the page that `query` asks for, of the messages that `filter` accepts. Returns `None` for a search, which
+/// takes its filter as a part of its pattern.
 pub(crate) fn page(
     query: &Query,
     filter: &TextFilter,
@@ -30,6 +35,7 @@ pub(crate) fn page(
     let range = from.map_or(0, Index::number)..before.map_or(memory, Index::number).min(memory);
     let end = if from.is_some() { End::First } else { End::Last };
     let older = store.map(|store| store.messages().in_room(filter.clone(), range, end, most.max(1)));
+    // Filtering may look at every message in memory, so it runs on a thread of its own.
     let recent = runtime::spawn_blocking(move || match from {
         Some(from) => (HistoryQuery::From(from, most), recent.from(from, most)),
         None => (HistoryQuery::Last(most), recent.last(before, most)),

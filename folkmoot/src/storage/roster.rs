@@ -1,4 +1,8 @@
-//! The stored form of the newest epoch and of the decisions about removed members.
+//! Encodes what a member stores along with the roster: the newest epoch, and the register of removed members.
+//!
+//! The epoch numbers the leaders' terms. The register has the decisions to remove a member or to let it back in. If Ana
+//! removes Eve and then restarts, only the stored register keeps Eve out. That must also hold after an upgrade, so
+//! every form that a release has written is still read.
 
 use bytes::Bytes;
 use election::Epoch;
@@ -9,7 +13,8 @@ pub(super) fn encode(epoch: Epoch<PeerId>, register: &Register) -> Option<Bytes>
     overlay::encode(&(epoch, register)).ok().map(Bytes::from)
 }
 
-/// Earlier versions stored the epoch alone, or decisions without numbers.
+/// Reads the present form or an earlier one: a register whose decisions have no numbers, or the epoch alone. Any other
+/// bytes give no epoch and an empty register.
 pub(super) fn decode(bytes: &[u8]) -> (Option<Epoch<PeerId>>, Register) {
     if let Ok((epoch, register)) = overlay::decode(bytes) {
         return (Some(epoch), register);

@@ -1,4 +1,11 @@
-//! What a member finds in its data directory when it starts.
+//! Reads what a member finds in its data directory when it starts.
+//!
+//! When Ana restarts her member, it must be the same one: with her identity, the promises that it has made as a voter,
+//! and her unconfirmed messages. It also needs the addresses at which it can find her group again. [`Saved`] has all of
+//! that, and the start hands it to the transport and the member.
+//!
+//! A part that is only a convenience, like the recent messages on her screen, is left out with a warning if it cannot
+//! be read. A part on which safety depends fails the start.
 
 use chat::{Record, StoredAuthor};
 use group::service::{Charter, Level};
@@ -16,18 +23,25 @@ const LOG_TARGET: &str = "node::storage::saved";
 /// The number of last entries to search for the messages that are shown again after a restart.
 const LOOK_BACK: u64 = 400;
 
+/// What earlier runs have left in a data directory. In a new one, only the identity and the run's number are of use.
 #[derive(Debug)]
 pub(crate) struct Saved {
     pub(crate) identity: Identity,
+    /// The number of this run, by which peers tell it from earlier ones.
     pub(crate) incarnation: Incarnation,
     /// The address that the member told others to dial last time.
     pub(crate) address: Option<Address>,
     /// The other members with their last addresses, the latest last.
     pub(crate) peers: Vec<(PeerId, Address)>,
+    /// The log, the unconfirmed and the recent messages, the newest epoch and the removed members.
     pub(crate) restored: Restored,
+    /// What else the group has stored, such as the addresses of absent members.
     pub(crate) recovered: Recovered,
+    /// The chat's records, such as retractions, guests and waiting private messages.
     pub(crate) records: Vec<Record>,
+    /// The authors in the history, so that they can be written to while they are away.
     pub(crate) authors: Vec<StoredAuthor>,
+    /// The founders, if the group has fixed voters.
     pub(crate) charter: Option<Charter>,
     pub(crate) level: Level,
     /// The index after which the disk has all entries.
@@ -75,6 +89,7 @@ impl Saved {
     }
 }
 
+/// Returns the chat messages among the last confirmed entries. The stored log begins after the index `base`.
 async fn recent_messages(store: &Store, base: u64, confirmed: u64) -> Vec<(Index, Say)> {
     let from = base.max(confirmed.saturating_sub(LOOK_BACK));
     let entries = store.entries_after(from, LOOK_BACK as usize, MAX_MESSAGE_BYTES).await;

@@ -1,4 +1,8 @@
-//! The one timer of a loop.
+//! The one timer of an event loop.
+//!
+//! A loop waits for its next deadline or for input, whichever comes first. Under load it is woken thousands of times
+//! while that deadline stays the same, and a new timer for each wait would cost system calls. So the timer lives here,
+//! outside the future that waits for it.
 
 use std::future::pending;
 use std::pin::Pin;
@@ -6,7 +10,7 @@ use std::time::Instant;
 
 use transport::runtime;
 
-/// A timer that stays while its deadline is the same, since a new one costs system calls.
+/// A timer that is replaced only when its deadline changes.
 pub struct Timer {
     due: Option<Instant>,
     sleep: Pin<Box<dyn Future<Output = ()> + Send>>,
@@ -19,7 +23,7 @@ impl Default for Timer {
 }
 
 impl Timer {
-    /// Waits until a moment, or for ever without one.
+    /// Waits until a moment, or for ever without one. If the future is dropped, the timer stays for the next call.
     pub async fn until(&mut self, due: Option<Instant>) {
         if self.due != due {
             self.due = due;
@@ -29,6 +33,7 @@ impl Timer {
             };
         }
         self.sleep.as_mut().await;
+        // A future that has finished must not be polled again, even if the next deadline is the same.
         *self = Self::default();
     }
 }
