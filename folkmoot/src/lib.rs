@@ -101,7 +101,8 @@
 //!
 //! `say` and `cast` wait up to `timeout` when a peer's queue is full. A slow peer catches up later. Without
 //! [`Config::data_dir`] a member writes no file. It starts no thread beside the runtime's, except for a search, a host
-//! name, a gateway, files and request handlers. With a data directory, SQLite has threads of its own. The library prints nothing.
+//! name, a gateway, files and request handlers. With a data directory, SQLite has threads of its own. The library
+//! prints nothing.
 //!
 //! # Logging
 //!

@@ -1,8 +1,11 @@
 //! The presence files on this machine, by which the members of one user prove that they run or have ended.
 //!
-//! Each member has one file in a folder of the user's private runtime directory, and holds a lock on it for as long as
-//! it runs. This module only writes, reads and deletes the files. [`member::healing`] says what they hold, and decides
-//! what follows from them.
+//! Suppose that two of three members without data directories are killed. Their votes are gone for good, but over the
+//! network the third cannot tell them from members that are cut off. On one machine the kernel can: each member holds a
+//! lock on its file for as long as it runs, so an unlocked file proves its end. The survivor can then go on by itself.
+//!
+//! The files are in a folder of the user's private runtime directory. This module only writes, reads and deletes them.
+//! [`member::healing`] says what they hold, and decides what follows from them.
 
 use std::fs::{self, File, TryLockError};
 use std::io::{self, Read as _, Write as _};
@@ -144,11 +147,13 @@ impl Presence {
         found.inspect_err(|error| debug!(target: LOG_TARGET, %error, "the presence files cannot be read")).ok()
     }
 
+    /// Writes the latest content, unless another thread has done so already.
     fn write_pending(&self) {
         let mut locked = self.0.locked.lock().unwrap_or_else(PoisonError::into_inner);
         let pending = self.0.pending.lock().unwrap_or_else(PoisonError::into_inner).take();
         let Some(file) = pending else { return };
         match write(&self.0.path, &file) {
+            // This closes the earlier file, whose lock was needed until the replacement had its name.
             Ok(replacement) => *locked = replacement,
             Err(error) => debug!(target: LOG_TARGET, %error, "the presence file is out of date"),
         }
@@ -185,6 +190,7 @@ fn read(path: &Path) -> io::Result<Option<Found>> {
     };
     // If the runtime directory has been deleted, another user can create it again.
     let metadata = file.metadata()?;
+    // If the runtime directory has been deleted, another user can create it again, and their files prove nothing.
     if !metadata.is_file() || platform::other_owner(&metadata).is_some() {
         return Ok(None);
     }

@@ -1,4 +1,4 @@
-//! Describes a running member, for `Node::status`, `Node::details` and the command `folkmoot status`.
+//! Describes a running member, for `Node::status` and the command `folkmoot status`.
 //!
 //! Suppose that Ana wants to know why nothing is confirmed. The *group* (the state machine for membership, election and
 //! log) knows who leads and which voters are missing. The *mesh* (this member's connections) knows who has a link to

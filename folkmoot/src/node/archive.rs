@@ -1,4 +1,18 @@
-//! Reading the history and its files.
+//! Reads the history as people should see it, and the files that its messages bring.
+//!
+//! The log only ever grows, so it also has messages that are retracted, replaced by an edit, or repeats of an earlier
+//! one. Suppose that Ana asks for the last 50 messages, and ten of those are retracted. [`Archive::posts`] then takes
+//! these steps:
+//!
+//! 1. It waits until the member has its peers' *facts*, the changes that spread beside the log. Retractions are among
+//!    them, so a newcomer would otherwise show a retracted text.
+//! 2. It reads 50 messages, adds to each its annotation (what it replies to, and its file), and drops the hidden ones.
+//! 3. It reads on until the page is full again.
+//! 4. It checks the page against the *holes*, the ranges of the history that this member is still fetching. A reader
+//!    must not skip those without knowing.
+//!
+//! All this runs on the caller's task. Each `call` is one short step on the member's event loop, so the history may
+//! change between two of them.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -60,6 +74,7 @@ pub struct HeldFile {
 pub(super) struct Found {
     pub(super) post: Post,
     pub(super) hidden: Option<Hidden>,
+    /// True if a user wrote it rather than a member.
     pub(super) is_by_user: bool,
 }
 
@@ -67,6 +82,7 @@ pub(super) struct Found {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Hidden {
     Retracted,
+    /// An earlier message has the same key, so its author has sent it twice.
     Repeat,
 }
 
@@ -75,22 +91,23 @@ impl Archive<'_> {
     ///
     /// A member that has just joined or returned has the latest messages before it has the earlier ones. If the last
     /// messages, or the first page of a search, may lack some for that reason, they come at once and are marked as
-    /// [`incomplete`](Posts::incomplete). Any other query waits up to 2 s for the missing messages, provided that a member
-    /// in reach has them.
+    /// [`incomplete`](Posts::incomplete). Any other query waits up to 2 s for the missing messages, provided that a
+    /// member in reach has them.
     ///
     /// # Errors
     ///
-    /// A search has no word, the disk cannot return the messages, or the member has left. [`HistoryError::Short`] says to
-    /// try again: the member does not know the retractions yet, or is still fetching the messages.
+    /// A search has no word, the disk cannot return the messages, or the member has left. [`HistoryError::Short`] says
+    /// to try again: the member does not know the retractions yet, or is still fetching the messages.
     pub async fn posts(self, query: Query) -> Result<Posts, HistoryError> {
         self.posts_in(None, query).await
     }
 
+    /// Like [`posts`](Self::posts), for the messages of one room if there is a filter.
     pub(super) async fn posts_in(self, room: Option<TextFilter>, query: Query) -> Result<Posts, HistoryError> {
         self.await_facts().await?;
         let mut page = self.read(room.clone(), &query).await?;
-        // Somebody who looks at the latest messages wants them at once. But a program that goes through the history would
-        // skip the missing ones for good unless it looked at `incomplete`.
+        // Somebody who looks at the latest messages wants them at once. But a program that goes through the history
+        // would skip the missing ones for good unless it looked at `incomplete`.
         if page.incomplete && !query.is_for_latest() {
             let is_over = self.await_filling().await?;
             // Even a part of the hole may be enough for this page.
@@ -134,7 +151,8 @@ impl Archive<'_> {
         Ok(self.0.call(move |cx| cx.member.group().find(id).is_some()).await?)
     }
 
-    /// Repeats a search with ever longer pages, and returns its results from the latest confirmed one on, if there is any.
+    /// Repeats a search with ever longer pages, and returns its results from the latest confirmed one on, if there is
+    /// any.
     ///
     /// Such a page is longer than the caller asked for. But it is the only one from which both ways of paging find
     /// everything: by index, which skips unconfirmed messages, and by the id of the first result.
@@ -157,7 +175,7 @@ impl Archive<'_> {
         Ok(None)
     }
 
-    /// Reads on past hidden messages until a page is full.
+    /// Reads on past hidden messages until a page is full, and marks it as incomplete if a hole may affect it.
     async fn fill_page(self, room: Option<TextFilter>, mut query: Query) -> Result<Posts, HistoryError> {
         let most = query.most();
         let goes_forward = matches!(query.base(), Query::From(..));
@@ -167,10 +185,12 @@ impl Archive<'_> {
         let mut holes = Vec::new();
         loop {
             let room = room.clone();
+            // The holes are read in the same step as the page, because one may be filled before the next.
             let step = |cx: Context<'_>| (cx.lines(asked, room), cx.member.holes().all(cx.now.instant));
             let (page, holes_at_step) = self.0.call(step).await?;
             let page = page.await?;
             holes.extend(holes_at_step);
+            // The steps double in length, so that a long run of hidden messages takes few of them.
             let beyond = query.beyond(&page, most.max(MAX_STRIDE.min(2 * page.lines.len())));
             let unfiltered = posts.len() + page.lines.len();
             let shown = self.reveal(page.lines).await?.into_iter().filter(|(_, hidden)| hidden.is_none());
@@ -178,6 +198,7 @@ impl Archive<'_> {
             posts.splice(at..at, shown.map(|(post, _)| post));
             drop_repeats(&mut posts);
             match beyond {
+                // Another step is needed only if hidden messages have left the page short.
                 Some(beyond) if page.more && posts.len() < unfiltered.min(most) => {
                     query = beyond;
                     asked = self.prefer_index(query.clone()).await?;
@@ -196,7 +217,8 @@ impl Archive<'_> {
         }
     }
 
-    /// Replaces the message before which a query ends with its index, if it has one by now.
+    /// Replaces the message before which a query ends with its index, if it has one by now. Other queries stay as they
+    /// are.
     async fn prefer_index(self, query: Query) -> Result<Query, HistoryError> {
         let id = match query {
             Query::Beyond(id, _) if !matches!(query.base(), Query::From(..)) => id,
@@ -223,7 +245,8 @@ impl Archive<'_> {
         Ok(Some(post))
     }
 
-    /// Does the same, but gives no final answer about a message that the member may still be fetching.
+    /// Like [`find`](Self::find), but fails instead of returning `None` while the member may still be fetching the
+    /// message. A caller would take `None` as final.
     #[doc(hidden)]
     pub async fn find_if_current(self, id: MessageId) -> Result<Option<Post>, HistoryError> {
         // This is asked first, because the message may arrive between the search and the question.
@@ -234,11 +257,7 @@ impl Archive<'_> {
         }
     }
 
-    /// Does the same for the message at an index, which people go on using after an edit.
-    ///
-    /// # Errors
-    ///
-    /// Those of [`posts`](Self::posts).
+    /// Like [`find`](Self::find), for the message at an index. People go on using that index after an edit.
     pub async fn find_at(self, index: Index) -> Result<Option<Post>, HistoryError> {
         let is_missing =
             move |cx: Context<'_>| cx.member.holes().all(cx.now.instant).iter().any(|hole| hole.contains(index));
@@ -291,6 +310,7 @@ impl Archive<'_> {
         self.files_in(None, most).await
     }
 
+    /// Like [`files`](Self::files), for the files that were sent to one room if there is a filter.
     pub(super) async fn files_in(self, room: Option<TextFilter>, most: usize) -> Result<FileSpace, HistoryError> {
         self.await_facts().await?;
         let (used, quota) = self.0.shared.files.usage();
@@ -369,8 +389,8 @@ impl Archive<'_> {
         Ok(self.0.call(move |cx| cx.member.group().voter_view().may_be_on_absent_laptop(&senders)).await?)
     }
 
-    /// Writes a file to a path, where it appears once it is whole, and returns its size. After a failure, another call goes
-    /// on where this one stopped. [`Update::Transfer`](crate::Update::Transfer) reports the progress.
+    /// Writes a file to a path, where it appears once it is whole, and returns its size. After a failure, another call
+    /// goes on where this one stopped. [`Update::Transfer`](crate::Update::Transfer) reports the progress.
     ///
     /// # Errors
     ///
@@ -381,15 +401,16 @@ impl Archive<'_> {
         self.0.shared.files.save(file, path, move |done, total| progress.report(Stage::Fetching, done, total)).await
     }
 
-    /// Deletes this member's copy of a file as if it had expired, and leaves its messages alone. Returns false if the member
-    /// has no copy.
+    /// Deletes this member's copy of a file as if it had expired, and leaves its messages alone. Returns false if the
+    /// member has no copy.
     pub fn discard(self, file: FileId) -> bool {
         let Some(size) = self.0.shared.files.discard(file) else { return false };
         self.0.users.notices.send(Notice::Discarded(file, size));
         true
     }
 
-    /// Waits until the disk has the unconfirmed messages so far, or has failed. Otherwise they are written with a delay.
+    /// Waits until the disk has the unconfirmed messages so far, or has failed. Otherwise they are written with a
+    /// delay.
     #[doc(hidden)]
     pub async fn flush(self) -> Result<(), Ended> {
         let flush = |cx: Context<'_>| cx.outputs.storage.as_mut().map(Storage::flush);
@@ -426,6 +447,7 @@ impl Archive<'_> {
         self.0.call(look).await.unwrap_or(false)
     }
 
+    /// Looks up exactly this version of a message, even if it is hidden.
     pub(super) async fn find_any(self, id: MessageId) -> Result<Option<Found>, HistoryError> {
         let Some((line, is_by_user)) = self.0.call(move |cx| cx.find(id)).await?.await? else { return Ok(None) };
         Ok(self.reveal(vec![line]).await?.pop().map(|(post, hidden)| Found { post, hidden, is_by_user }))
@@ -441,6 +463,7 @@ impl Archive<'_> {
         self.find_any(id).await
     }
 
+    /// Notes where the first version of an edited message stood.
     async fn add_original(self, post: &mut Post) -> Result<(), HistoryError> {
         if let Some(id) = post.annotation.replaces.first() {
             let line = self.find_as_sent(*id).await?;
@@ -449,6 +472,8 @@ impl Archive<'_> {
         Ok(())
     }
 
+    /// Waits until the member has its peers' facts. Before that it does not know all retractions, rooms and shared
+    /// files.
     pub(super) async fn await_facts(self) -> Result<(), HistoryError> {
         if self.await_state(Member::has_facts, FACTS_TIMEOUT).await? {
             Ok(())
@@ -457,7 +482,8 @@ impl Archive<'_> {
         }
     }
 
-    /// Waits until the holes in the history are filled, or nobody in reach can fill them. Returns false if that takes too long.
+    /// Waits until the holes in the history are filled, or nobody in reach can fill them. Returns false if that takes
+    /// too long.
     async fn await_filling(self) -> Result<bool, Ended> {
         self.await_state(|member| !member.holes().are_filling(), FILL_TIMEOUT).await
     }
@@ -493,6 +519,7 @@ impl Archive<'_> {
         Ok(self.0.call(reveal).await?)
     }
 
+    /// Fails if every message that brought a file is retracted.
     async fn check(self, file: FileId) -> Result<(), FileError> {
         let is_withdrawn = self.0.call(move |cx| cx.member.chat().is_withdrawn(file)).await?;
         if is_withdrawn { Err(FileError::Retracted(file)) } else { Ok(()) }

@@ -1,4 +1,10 @@
-//! The settings that came after [`Config`] was frozen.
+//! Collects the settings of a member beyond those in [`Config`], and starts it.
+//!
+//! `Config` says who a member is and how it reaches its group, which is enough for a chat. A service adds its features
+//! here, as in `Node::builder(config).voters(3).locks(true).start()`.
+//!
+//! The methods only record their values, and the start checks them together. Many features need fixed voters. Each of
+//! those leaves its name in `needs_voters`, so that the error can say which setting is to blame.
 
 use std::fmt::Display;
 use std::sync::Arc;
@@ -36,22 +42,22 @@ impl Builder {
         Self { config, extras: Extras::default() }
     }
 
-    /// Limits the bytes of files that the member holds. The default is 2 GiB in a data directory, and otherwise 32 MiB in
-    /// memory.
+    /// Limits the bytes of files that the member holds. The default is 2 GiB in a data directory, and otherwise 32 MiB
+    /// in memory.
     pub fn file_quota(mut self, bytes: impl Into<Option<u64>>) -> Self {
         self.extras.file_quota = bytes.into();
         self
     }
 
-    /// Limits the bytes of files that one guest may have in the group, when they send another through this member. There is
-    /// no limit by default.
+    /// Limits the bytes of files that one guest may have in the group, when they send another through this member.
+    /// There is no limit by default.
     pub fn guest_quota(mut self, bytes: impl Into<Option<u64>>) -> Self {
         self.extras.guest_quota = bytes.into();
         self
     }
 
-    /// Deletes this member's copy of each file after it has held it for so long, at least a second. It takes no other copy
-    /// of that file. By default files never expire.
+    /// Deletes this member's copy of each file after it has held it for so long, at least a second. It takes no other
+    /// copy of that file. By default files never expire.
     pub fn file_expiry(mut self, age: impl Into<Option<Duration>>) -> Self {
         self.extras.file_expiry = age.into();
         self
@@ -64,7 +70,8 @@ impl Builder {
         self
     }
 
-    /// Insists on a group with this fixed number of voters: 1, 3, 5 or 7. It needs a data directory, which remembers it.
+    /// Insists on a group with this fixed number of voters: 1, 3, 5 or 7. It needs a data directory, which remembers
+    /// it.
     ///
     /// The group is founded when [`Config::leaders`] leads to exactly that many members without a history, this one
     /// included. Until then, or until an existing group answers, the start waits. After [`Node::set_voters`], the
@@ -73,8 +80,8 @@ impl Builder {
     /// A sole founder first listens for 8 s plus [`Config::timeout`], in case a spare of an earlier group dials it. It
     /// does not if it is on loopback and has no `leaders`.
     ///
-    /// So founders in one process, as in a test, must start together: pass their futures to `futures::future::join_all`.
-    /// If you await the first by itself, it waits for the others for ever.
+    /// So founders in one process, as in a test, must start together: pass their futures to
+    /// `futures::future::join_all`. If you await the first by itself, it waits for the others for ever.
     pub fn voters(mut self, voters: impl Into<Option<usize>>) -> Self {
         self.extras.voters = voters.into();
         self
@@ -90,9 +97,9 @@ impl Builder {
         self
     }
 
-    /// Makes this member an *observer* in a group with fixed [voters](Self::voters). It keeps the history, takes locks and
-    /// claims keys like any member, but it never replaces a voter, and never gets a [guard](Node::leading). Use it for
-    /// the hosts of an application, which come and go, so that the votes stay on your servers.
+    /// Makes this member an *observer* in a group with fixed [voters](Self::voters). It keeps the history, takes locks
+    /// and claims keys like any member, but it never replaces a voter, and never gets a [guard](Node::leading). Use it
+    /// for the hosts of an application, which come and go, so that the votes stay on your servers.
     ///
     /// It implies [`join_only`](Self::join_only). An observer's disk cannot serve a takeover. A member that is a voter
     /// already stays one, until it leaves cleanly while a spare is there to take its seat.
@@ -115,20 +122,20 @@ impl Builder {
         self
     }
 
-    /// Lets this member work only while a check of its host passes. Until its first success, and after three failures in a
-    /// row, the member holds no lease and leaves the lead to others. It needs [`voters`](Self::voters).
+    /// Lets this member work only while a check of its host passes. Until its first success, and after three failures
+    /// in a row, the member holds no lease and leaves the lead to others. It needs [`voters`](Self::voters).
     ///
-    /// The check runs on a thread of its own every [`check_interval`](Self::check_interval), and fails if it takes longer
-    /// than that. All members get to see its error.
+    /// The check runs on a thread of its own every [`check_interval`](Self::check_interval), and fails if it takes
+    /// longer than that. All members get to see its error.
     pub fn host_check<E: Display>(mut self, check: impl Fn() -> Result<(), E> + Send + Sync + 'static) -> Self {
         self.extras.checks.host = Some(Check::new(move |_| check().map_err(|error| error.to_string())));
         self.extras.needs_voters.get_or_insert("a host check");
         self
     }
 
-    /// Checks the running work, like [`host_check`](Self::host_check) but only while a [guard](Node::leading) is held. After
-    /// three failures in a row the guard is lost, and the member rests. Failures count only after a first success, or after
-    /// a minute.
+    /// Checks the running work, like [`host_check`](Self::host_check) but only while a [guard](Node::leading) is held.
+    /// After three failures in a row the guard is lost, and the member rests. Failures count only after a first
+    /// success, or after a minute.
     pub fn job_check<E: Display>(mut self, check: impl Fn() -> Result<(), E> + Send + Sync + 'static) -> Self {
         self.extras.checks.job = Some(Check::new(move |_| check().map_err(|error| error.to_string())));
         self.extras.needs_voters.get_or_insert("a job check");
@@ -157,8 +164,8 @@ impl Builder {
         self
     }
 
-    /// Gives the group [named locks](Node::lock), as soon as all its voters have this. From then on every member with a data
-    /// directory needs it. It needs [`voters`](Self::voters), and excludes a [state machine](Self::start_with).
+    /// Gives the group [named locks](Node::lock), as soon as all its voters have this. From then on every member with a
+    /// data directory needs it. It needs [`voters`](Self::voters), and excludes a [state machine](Self::start_with).
     pub fn locks(mut self, has_locks: bool) -> Self {
         self.extras.has_locks = has_locks;
         self.extras.needs_voters = self.extras.needs_voters.or(has_locks.then_some(wording::LOCKS.as_str()));
@@ -177,12 +184,13 @@ impl Builder {
     ///
     /// Those of [`Node::start`], or the settings here do not fit each other, the data directory or the group.
     pub async fn start(self) -> Result<(Node, Events), StartError> {
+        // The locks run as a built-in state machine, whose handle nobody needs.
         let keyspace = self.extras.has_locks.then(|| self.starter(Builtin::default()).0);
         self.launch(keyspace).await
     }
 
-    /// Starts the member with a state machine, which is given in its state before the first entry. Every member that may
-    /// vote should run the same one. It needs [`voters`](Self::voters).
+    /// Starts the member with a state machine, which is given in its state before the first entry. Every member that
+    /// may vote should run the same one. It needs [`voters`](Self::voters).
     ///
     /// # Errors
     ///
@@ -200,6 +208,8 @@ impl Builder {
         Ok((node, events, replicated.await.map_err(|_| StartError::Interrupted)?))
     }
 
+    /// Returns the function that starts a state machine, and the channel on which its handle then arrives. The machine
+    /// cannot start yet, because it loads its snapshot from the data directory, which must be locked first.
     fn starter<M: StateMachine>(&self, machine: M) -> (StartMachine, oneshot::Receiver<Replicated<M>>) {
         let path = self.config.data_dir.clone().unwrap_or_default();
         let (reply, replicated) = oneshot::channel();

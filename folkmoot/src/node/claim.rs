@@ -1,4 +1,11 @@
-//! Work that one member does once for the whole group.
+//! Lets one of many callers do a piece of work for the whole group, at most once.
+//!
+//! Suppose that cron starts a backup on three hosts, and each calls [`Node::claim`] with the key `backup-2026-12-30`.
+//! The claims go into the log, and the first one there wins. That caller gets a [`Turn`], and reports its exit code
+//! through it. The others learn who has won.
+//!
+//! If a turn is dropped unfinished, what follows depends on its [`Progress`]. Only proof that the work never began
+//! frees the key. Otherwise the run counts as lost, because repeating it could do the work twice.
 
 use futures::channel::oneshot;
 use group::service::{OldRun, Run, RunKey, RunName, RunState};
@@ -31,16 +38,19 @@ pub struct Turn {
     node: Node,
     /// The number of the claim's request, until its end is on its way.
     claim: Option<u64>,
+    /// The id of the claim in the log, once it has won.
     id: Option<MessageId>,
     progress: Progress,
 }
 
+/// How far the winner of a claim may have got.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Progress {
-    /// The runner cannot know that it has won.
+    /// The runner cannot know that it has won, so a drop frees the key.
     Untold,
-    /// It may have begun.
+    /// The runner may know, and so may have begun. A drop counts as a lost run.
     Told,
+    /// The runner has begun, and the group is told so.
     Begun,
 }
 
@@ -85,6 +95,7 @@ impl Node {
         Ok(list)
     }
 
+    /// Makes a claim by calling `begin` with the number of a request, and waits until the log has decided it.
     pub(super) async fn await_verdict(
         &self,
         begin: impl FnOnce(&mut Member, u64, Now) + Send + 'static,
@@ -94,7 +105,8 @@ impl Node {
         let claimed = self.call(move |cx| {
             let claim = cx.outputs.replies.add(reply);
             begin(cx.member, claim, cx.now);
-            // Dropped before it has begun, the turn withdraws the claim.
+            // The turn exists from the moment of the claim. If the caller stops waiting, its drop withdraws the claim,
+            // which would otherwise use up the key.
             Turn { node, claim: Some(claim), id: None, progress: Progress::Untold }
         });
         let mut turn = claimed.await?;
@@ -107,8 +119,9 @@ impl Node {
         Ok(Claim::Won(turn))
     }
 
-    /// Records the exit code of a run whose [`Turn`] is gone, because its member has restarted meanwhile. `claim` is the
-    /// turn's [id](Turn::id). Returns true if the group has confirmed that in time, and the key still belongs to that claim.
+    /// Records the exit code of a run whose [`Turn`] is gone, because its member has restarted meanwhile. `claim` is
+    /// the turn's [id](Turn::id). Returns true if the group has confirmed that in time, and the key still belongs to
+    /// that claim.
     pub async fn finish_run(&self, key: RunKey, claim: MessageId, code: u8) -> bool {
         self.jobs().finish_run(key, claim, code, RunDetails::default()).await
     }
@@ -126,6 +139,7 @@ impl Node {
 }
 
 impl Claim {
+    /// Records that the work of a winning claim has begun, for a caller that does the work itself.
     fn begun(mut self) -> Self {
         if let Self::Won(turn) = &mut self {
             turn.begin();
@@ -151,7 +165,7 @@ impl Turn {
         self.progress = self.progress.max(Progress::Told);
     }
 
-    /// Also records that the work has begun, for which the other callers are waiting.
+    /// Records that the work has begun, for which the other callers are waiting.
     #[doc(hidden)]
     pub fn begin(&mut self) {
         let Some(claim) = self.claim else { return };
@@ -168,7 +182,7 @@ impl Turn {
         self.finish_with(code, RunDetails::default()).await
     }
 
-    /// Also records the details of the run.
+    /// Like [`finish`](Self::finish), and also records the details of the run.
     #[doc(hidden)]
     pub async fn finish_with(mut self, code: u8, details: RunDetails) -> bool {
         let Some(claim) = self.claim.take() else { return false };
@@ -186,6 +200,7 @@ impl Turn {
 impl Drop for Turn {
     fn drop(&mut self) {
         if let Some(claim) = self.claim {
+            // Without a state, the member withdraws the claim.
             let state = (self.progress >= Progress::Told).then_some(RunState::Lost);
             self.node.users.notices.send(Notice::TurnDropped { claim, state });
         }

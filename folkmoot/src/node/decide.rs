@@ -1,4 +1,12 @@
-//! What the group decides together: requests that the leader answers, and proposals that need everybody's consent.
+//! The methods of [`Node`] by which a group settles something: its topic, requests to the leader, and proposals.
+//!
+//! They differ in who decides. Any member sets the topic by itself. A request is answered by whoever leads: if Ana's
+//! program calls `request("next-id", …)`, the handler of that name runs at the leader, and at the next one if that dies
+//! first. A proposal needs everybody's consent, and its votes go into the log, so that all members see the same
+//! outcome.
+//!
+//! The protocols are in the crates `group` and `chat`. These methods check the arguments, hand them to the member's
+//! event loop, and wait for the answer.
 
 use bytes::Bytes;
 use chat::{Topic, TopicError};
@@ -24,7 +32,7 @@ impl Node {
         self.set_topic_as(None, text).await
     }
 
-    /// Does the same, perhaps for a moderator whose role the caller has checked.
+    /// Like [`set_topic`](Self::set_topic), perhaps for a moderator whose role the caller has checked.
     #[doc(hidden)]
     pub async fn set_topic_as(&self, moderator: Option<Name>, text: &str) -> Result<(Topic, Vec<Name>), TopicError> {
         let text = text.to_owned();
@@ -59,8 +67,8 @@ impl Node {
     }
 
     /// Serves programs' own requests of a name while this member leads with a quorum. Every member that may lead should
-    /// serve them. `handler` turns a [`Job`] into an answer of at most [`Node::MAX_REQUEST_BYTES`], or into the text of an
-    /// error. **The caller waits only 5 s** for that. A job that takes longer runs on, for up to a minute.
+    /// serve them. `handler` turns a [`Job`] into an answer of at most [`Node::MAX_REQUEST_BYTES`], or into the text of
+    /// an error. **The caller waits only 5 s** for that. A job that takes longer runs on, for up to a minute.
     ///
     /// A leader that steps down or leaves starts no further job. It waits a second for those that are running, or for
     /// [`stop_after`](crate::Builder::stop_after) if that is longer. When it has left, unfinished jobs stop.

@@ -1,4 +1,10 @@
-//! What the page needs to serve a guest's devices, and the pager to report its runs.
+//! Tells the member about the browsers of its guests, for the program's web server.
+//!
+//! Ana may have the chat open on her phone and her laptop. Both devices share one *record* of her private messages and
+//! of what she has read. The server connects each device here, passes on what it reports, and asks for the changes of
+//! the record, so that a message which she reads on one counts as read on the other.
+//!
+//! The command that pages people reports its outcome here too.
 
 use chat::Person;
 use group::Ended;
@@ -50,7 +56,7 @@ impl Devices<'_> {
             .await
     }
 
-    /// Returns true if a sharing device that connects here must take its guest.
+    /// Returns true if a guest should move to this member, because a further device of theirs connects here.
     pub async fn place_guest(self, person: Person) -> Result<bool, Ended> {
         let asked = self.node.ask_member(move |member, request, now| member.place_guest(request, person, now));
         let Answer::Placed { is_here } = asked.await? else { return Err(wrong_answer()) };
@@ -64,7 +70,10 @@ impl Devices<'_> {
             .await
     }
 
-    /// Notes that a guest's device has received the private messages up to this one, and waits until that has taken effect.
+    /// Notes that a guest's device has received the private messages up to this one.
+    ///
+    /// Unlike [`report_for`](Self::report_for), it waits until that has taken effect. A bot that reconnects at once
+    /// could otherwise get an acknowledged message again.
     pub async fn acknowledge(self, person: Person, id: MessageId) -> Result<(), Ended> {
         self.node.call(move |cx| cx.member.handle_report(person, Report::Received(id), cx.now)).await
     }

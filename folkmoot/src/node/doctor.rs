@@ -1,4 +1,10 @@
-//! The findings of `doctor`.
+//! Gathers the *findings* of `folkmoot doctor`: problems, each with its remedy.
+//!
+//! The rules are in `crate::status`. This module fetches the facts that take a while, side by side and without holding
+//! up the member. [`Node::diagnose`] covers what this member sees, and audits its own disk.
+//!
+//! That is not enough to call a group healthy: if Ana runs `doctor` on host a, the disk of host b may be nearly full.
+//! So [`Doctor::diagnose_cluster`] also asks every other host to examine itself.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -59,10 +65,13 @@ impl Node {
         .await
     }
 
+    /// Gathers the facts about this host, such as the free space on its disk.
     async fn examine(&self) -> Result<Examination, Ended> {
         Ok(self.call(|mut cx| Examination::begin(&mut cx)).await?.await)
     }
 
+    /// Checks the data directory for damage, and tells the member of any. A long audit goes on after the wait has
+    /// ended.
     async fn audit_store(&self) -> Result<(), Ended> {
         let Some(audit) = self.call(|cx| cx.outputs.storage.as_ref().map(Storage::audit)).await? else { return Ok(()) };
         runtime::timeout(AUDIT_TIMEOUT, audit).await;
@@ -74,6 +83,7 @@ impl Node {
         .await
     }
 
+    /// Checks the snapshot of the replicated state, if there is one. Returns a finding if it has to be saved again.
     async fn audit_state(&self) -> Result<Option<Finding>, Ended> {
         let Some(audit) = self.call(|cx| StateAudit::begin(cx.member, cx.outputs)).await? else { return Ok(None) };
         let audit = audit.await;
@@ -113,7 +123,7 @@ impl Doctor<'_> {
         self.node.call(|cx| disks::explain_lost_quorum(cx.member.group())).await
     }
 
-    /// Adds what the other members find on their own hosts.
+    /// Returns the findings of [`Node::diagnose`], together with what the other members find on their own hosts.
     pub async fn diagnose_cluster(self) -> Result<Diagnosis, Ended> {
         let clocks = self.node.ask_member(|member, request, now| member.reports().compare_clocks(request, now));
         let (mut findings, (me, answers), clocks) =
@@ -138,7 +148,8 @@ impl Doctor<'_> {
         self.node.call(|cx| cx.outputs.storage.iter_mut().for_each(|storage| storage.push(Job::Probe))).await
     }
 
-    /// Waits a moment until this member has all that is confirmed anywhere. Returns the index that a quorum vouched for.
+    /// Waits a moment until this member has all that is confirmed anywhere. Returns the index that a quorum vouched
+    /// for.
     pub async fn catch_up(self) -> Result<Option<u64>, Ended> {
         let asked = self.node.ask_member(|member, request, now| member.reports().catch_up(request, now));
         let Answer::CaughtUp(index) = asked.await? else { return Err(wrong_answer()) };

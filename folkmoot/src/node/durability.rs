@@ -1,4 +1,11 @@
-//! Messages and changes beside the log, which do not report success while no disk can store them.
+//! Makes a caller wait until its change is on a disk.
+//!
+//! Some changes spread beside the log, so that they need no quorum, and take effect at once. Suppose that Ana removes a
+//! guest while all disks are full. The guest is out, but the next restart would let them back in, so Ana must not be
+//! told that she has succeeded.
+//!
+//! Each such change therefore gives a `Receipt`. To *settle* it is to wait until a disk has stored the change, and a
+//! moment longer for it to reach the other members. The member decides when that is so, and these methods ask it.
 
 use chat::{DiskError, Receipt};
 use group::Ended;
@@ -26,8 +33,8 @@ impl Node {
     /// Makes a change whose own error cannot report a failed disk, and waits until a disk has it.
     ///
     /// Use it for [`remove`](Self::remove), [`allow`](Self::allow), [`Lobby::remove`](crate::Lobby::remove),
-    /// [`Lobby::replace_link`](crate::Lobby::replace_link) and [`People::set_closed`](crate::People::set_closed). The other
-    /// changes have a variant `Disk` of their own.
+    /// [`Lobby::replace_link`](crate::Lobby::replace_link) and [`People::set_closed`](crate::People::set_closed). The
+    /// other changes have a variant `Disk` of their own.
     ///
     /// ```no_run
     /// # async fn example(node: folkmoot::Node) -> Result<(), Box<dyn std::error::Error>> {
@@ -55,7 +62,8 @@ impl Node {
         Ok(verdict)
     }
 
-    /// Waits for changes to be stored, and a moment for them to spread.
+    /// Waits for changes to be stored, and a moment for them to spread. Without receipts, it waits for all changes so
+    /// far.
     pub(super) async fn settle(&self, receipts: Vec<Receipt>) -> Result<Settlement, Ended> {
         let asked = self.ask_member(|member, request, now| member.changes().settle(request, receipts, now));
         let Answer::Settled(settlement) = asked.await? else { return Err(wrong_answer()) };
@@ -69,7 +77,7 @@ impl Node {
         Ok(settlement.storage)
     }
 
-    /// Refuses to issue a token that no disk could store.
+    /// Fails if all disks in reach have failed. A token that is issued then would stop working at the next restart.
     pub(super) async fn require_disk(&self) -> Result<(), DiskError> {
         if self.have_all_disks_failed().await == Ok(true) { Err(DiskError::NoWorkingDisk) } else { Ok(()) }
     }

@@ -1,4 +1,11 @@
-//! The group's incoming webhooks: tokens that can only post, at every member.
+//! Manages the group's incoming webhooks, and the alerts that they post.
+//!
+//! A *hook* is a secret URL with which another program can post to the chat, but not read it. Ana creates one for her
+//! monitoring, and gets its token. Every member learns the token's hash, so the monitoring can post at any of them,
+//! even without a quorum. Each change returns the members that have not heard of it yet.
+//!
+//! Each member works out the list of open alerts from its own history. After a start it must first read that, so some
+//! questions wait for the list, and others say that they answer from what has been read so far.
 
 use std::time::Duration;
 
@@ -30,11 +37,7 @@ impl Hooks<'_> {
         self.create_in(name, RoomName::MAIN).await
     }
 
-    /// Does the same for a hook that posts to a room.
-    ///
-    /// # Errors
-    ///
-    /// See [`HookError`].
+    /// Like [`create`](Self::create), for a hook that posts to a room.
     pub async fn create_in(self, name: Name, room: &str) -> Result<(Token, Vec<Name>), HookError> {
         let room = room.to_owned();
         self.0.require_disk().await?;
@@ -76,6 +79,7 @@ impl Hooks<'_> {
         self.change(name, |chat, name, now| chat.confirm_hook(name, now.instant)).await
     }
 
+    /// Applies a change to the hook with a name, and waits until a disk has it. Returns the members not reached yet.
     async fn change(
         self,
         name: &str,
@@ -95,7 +99,8 @@ impl Hooks<'_> {
         self.0.call(|cx| cx.member.chat().hooks()).await
     }
 
-    /// Returns the pages of the reachable members that take alerts. A hook's URL is one of them, `hooks/` and its token.
+    /// Returns the pages of the reachable members that take alerts. A hook's URL is one of them, `hooks/` and its
+    /// token.
     ///
     /// # Errors
     ///
@@ -174,8 +179,8 @@ impl Hooks<'_> {
         self.0.call(move |cx| cx.member.alert_posters(token.hook())).await?.map(drop)
     }
 
-    /// Posts an alert, unless it is a copy of its hook's previous one. Resolves within 9 s, once its message is confirmed
-    /// or, without a quorum, on a disk or at two members.
+    /// Posts an alert, unless it is a copy of its hook's previous one. Resolves within 9 s, once its message is
+    /// confirmed or, without a quorum, on a disk or at two members.
     ///
     /// # Errors
     ///

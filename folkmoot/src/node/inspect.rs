@@ -1,4 +1,8 @@
-//! What a member reports about itself and its group.
+//! The methods of [`Node`] that ask about the member and its group, and change nothing.
+//!
+//! A health check, for example, calls [`Node::lease`] to learn whether this member may work. Only the member's event
+//! loop may touch its state, so each method sends it a closure, and waits for the result. An answer therefore describes
+//! one moment, as this member knows it. The only error is that the member has left.
 
 use chat::mention::Callee;
 use chat::{Capacity, Topic};
@@ -80,8 +84,8 @@ impl Node {
         self.call(|cx| cx.member.group().bottlenecks()).await
     }
 
-    /// Returns true if there are disks in reach, but none takes writes. A removal, a retraction or a similar change then
-    /// holds only in memory, until a disk works again.
+    /// Returns true if there are disks in reach, but none takes writes. A removal, a retraction or a similar change
+    /// then holds only in memory, until a disk works again.
     ///
     /// # Errors
     ///

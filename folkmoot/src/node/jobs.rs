@@ -1,8 +1,11 @@
 //! What the program needs to run jobs in other processes, which may start late, fail to start, or outlive the member.
 //!
-//! A program that embeds the library does its work itself, so [`Node::claim`] is enough for it. `folkmoot once` works in
-//! steps instead. It wins the key with [`Jobs::claim_waiting`], and the run begins only when the command has started. If the
-//! member is restarted meanwhile, [`Jobs::resume_run`] picks the run up again.
+//! A program that embeds the library does its work itself, so [`Node::claim`] is enough for it. `folkmoot run --once`
+//! works in steps instead. It wins the key with [`Jobs::claim_waiting`], and the run begins only when the command has
+//! started. So a command that cannot start does not use up the key. If the member is restarted meanwhile,
+//! [`Jobs::resume_run`] picks the run up again.
+//!
+//! The other methods serve `folkmoot run --on-leader`, whose job must have stopped before the lead moves on.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -40,7 +43,8 @@ impl Jobs<'_> {
         self.claim_waiting(name, Duration::ZERO).await
     }
 
-    /// Does the same, and waits this long for a verdict, up to an hour.
+    /// Like [`claim_without_beginning`](Self::claim_without_beginning), and waits this long for a verdict, up to an
+    /// hour.
     pub async fn claim_waiting(self, name: RunName, wait: Duration) -> Result<Claim, ClaimError> {
         self.node.await_verdict(move |member, request, now| member.claim_waiting(request, name, wait, now)).await
     }
@@ -48,6 +52,7 @@ impl Jobs<'_> {
     /// Like [`Node::finish_run`], and also records the details of the run.
     pub async fn finish_run(self, key: RunKey, claim: MessageId, code: u8, details: RunDetails) -> bool {
         let node = self.node;
+        // Only a group with fixed voters has a charter, and only such a group has once-keys.
         if node.call(|cx| cx.member.group().charter().is_none()).await != Ok(false) {
             return false;
         }
@@ -83,6 +88,7 @@ impl Jobs<'_> {
         let (reply, confirmed) = oneshot::channel();
         let begin = move |cx: Context<'_>| {
             let replies = &mut cx.outputs.replies;
+            // Without a claim there is no withdrawal to confirm. `reply` is then dropped, which ends the wait below.
             let request = if claim.is_some() { replies.add(reply) } else { replies.next_number() };
             cx.member.miss_run(request, name, claim, reason.as_deref(), cx.now)?;
             Ok::<_, ClaimError>(confirm_timeout(cx.member.group()))

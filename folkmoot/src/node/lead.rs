@@ -1,4 +1,12 @@
-//! The lead as services use it: the guard of the lease, stepping down, tags, and the level and size of the group.
+//! The methods of [`Node`] for a service that works only while it leads, and for changing its group.
+//!
+//! Being elected is not enough to work safely, because a leader that is cut off does not know that it has been
+//! replaced. So the work needs the *lease*, which expires unless a majority keeps renewing it. If three replicas call
+//! [`Node::leading`], one gets a guard of the lease, and the others wait until it dies or [steps
+//! down](Node::step_down).
+//!
+//! The other methods raise the group's *level*, which is the version of the rules that it follows, and change the
+//! number of its voters.
 
 use std::collections::BTreeMap;
 
@@ -22,8 +30,9 @@ impl Node {
     /// In a group with [fixed voters](crate::Builder::voters), no two members have a valid guard at once, provided that
     /// their clocks drift by less than 2 %. Any other group can found a second history, which has a leader of its own.
     ///
-    /// A member that holds or waits for a guard has *work*. With fixed voters the lead goes to the highest-ranked member
-    /// that has work and can do it: see [`Leading::fail`] and [`Builder::host_check`](crate::Builder::host_check).
+    /// A member that holds or waits for a guard has *work*. With fixed voters the lead goes to the highest-ranked
+    /// member that has work and can do it: see [`Leading::fail`] and
+    /// [`Builder::host_check`](crate::Builder::host_check).
     ///
     /// ```no_run
     /// # async fn serve(node: folkmoot::Node) -> Result<(), folkmoot::Ended> {
@@ -37,8 +46,8 @@ impl Node {
     ///
     /// # Errors
     ///
-    /// This member has left. An [observer](crate::Builder::observer) would wait for ever, so it logs an error and fails in
-    /// the same way, although it goes on running.
+    /// This member has left. An [observer](crate::Builder::observer) would wait for ever, so it logs an error and fails
+    /// in the same way, although it goes on running.
     pub async fn leading(&self) -> Result<Leading, Ended> {
         if self.is_observer() {
             tracing::error!(target: LOG_TARGET,
@@ -46,9 +55,12 @@ impl Node {
             );
             return Err(Ended);
         }
+        // A member that waits for a guard counts as having work, and so attracts the lead. Dropping this tells it that
+        // the wait is over, even if the caller cancels the future.
         let _wait = Wait(self.users.notices.clone());
         self.ask(|cx, reply| {
             cx.outputs.layers.guards.await_next(reply);
+            // The caller may have given up before this closure runs.
             if cx.outputs.layers.guards.is_awaited() {
                 cx.member.request_guard();
             }
@@ -65,8 +77,8 @@ impl Node {
     /// Hands the lead over to the member called `heir`, or to the best other one, and returns the new leader.
     /// It first waits until the [guards](Self::leading) are dropped or have expired.
     ///
-    /// This member leads again only when the lead falls vacant. A named heir keeps the lead against all present members,
-    /// as long as it can do the work. With fixed voters any member can name the heir, whose rest then ends.
+    /// This member leads again only when the lead falls vacant. A named heir keeps the lead against all present
+    /// members, as long as it can do the work. With fixed voters any member can name the heir, whose rest then ends.
     ///
     /// # Errors
     ///
@@ -118,8 +130,8 @@ impl Node {
         self.call(|cx| cx.member.group().level_obstacles(cx.now.instant)).await
     }
 
-    /// Moves a group with fixed voters to 1, 3, 5 or 7 of them, and returns once the new voters have confirmed that. Any
-    /// member may call it, from level 2 on. Repeating a call is harmless.
+    /// Moves a group with fixed voters to 1, 3, 5 or 7 of them, and returns once the new voters have confirmed that.
+    /// Any member may call it, from level 2 on. Repeating a call is harmless.
     ///
     /// Growing takes a spare for each new seat. When the group shrinks, the other voters stay members, as spares.
     ///

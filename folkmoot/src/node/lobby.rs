@@ -1,4 +1,11 @@
-//! The group's guests: people in browsers, whose tokens work at every member that serves a page.
+//! Manages the group's *guests*: people who chat in a browser, without running a member.
+//!
+//! Ana hands out the guest URL, whose token the code calls the *link*. When Ben opens it, the member that serves the
+//! page enrols him, which gives him a token of his own, and seats him in the chat as one of its users. All members
+//! learn of that token, so Ben can go on at another if this one dies.
+//!
+//! These changes spread beside the log, so they need no quorum, but take a moment. A revocation therefore returns the
+//! members that have not heard of it yet, and still let the guest in.
 
 use std::sync::{Arc, PoisonError};
 
@@ -31,6 +38,8 @@ impl Lobby<'_> {
     pub async fn link(self) -> Result<Token, Ended> {
         let token = Token(rand::random());
         let found = self.0.call(move |cx| {
+            // A link ends with the secret under which it was issued. The member may not have noticed a change of the
+            // secret yet, and would issue a link that ends seconds later.
             follow_secrets(cx.member, cx.outputs.mesh(), cx.now);
             cx.member
                 .chat()
@@ -53,16 +62,17 @@ impl Lobby<'_> {
     pub async fn replace_link(self) -> Result<(Token, Vec<Name>), Ended> {
         let token = Token(rand::random());
         let receipt = self.0.call(move |cx| {
+            // As in `link`, the new link must belong to the secret that is in use.
             follow_secrets(cx.member, cx.outputs.mesh(), cx.now);
             cx.member.chat_mut().issue_link(token, true, cx.now.instant)
         });
         Ok((token, self.0.settle(vec![receipt.await?]).await?.unreached))
     }
 
-    /// Revokes the token of the guest with a name or an id. Unless they have an account, it also retracts their files and
-    /// waiting messages. Returns their last id and the members not reached yet, or `None` if that means no guest. A name
-    /// means its present holder, or else an absent member that may return to it, or else the guest who had it last.
-    /// [`Node::durably`] adds the check that a disk has stored the removal.
+    /// Revokes the token of the guest with a name or an id. Unless they have an account, it also retracts their files
+    /// and waiting messages. Returns their last id and the members not reached yet, or `None` if that means no guest. A
+    /// name means its present holder, or else an absent member that may return to it, or else the guest who had it
+    /// last. [`Node::durably`] adds the check that a disk has stored the removal.
     ///
     /// # Errors
     ///
@@ -72,8 +82,8 @@ impl Lobby<'_> {
         Ok(Some((id, self.remove_guest(Person::of(id), false).await?.0)))
     }
 
-    /// Does the same for a known guest, and `with_files` retracts those of an account too. Returns the members not reached
-    /// yet, and the number of retracted files.
+    /// Like [`remove`](Self::remove), for a known guest. `with_files` retracts those of an account too. Returns the
+    /// members not reached yet, and the number of retracted files.
     #[doc(hidden)]
     pub async fn remove_guest(self, guest: Person, with_files: bool) -> Result<(Vec<Name>, usize), Ended> {
         let asked = self.0.ask_member(move |member, request, now| member.remove_guest(request, guest, with_files, now));
@@ -115,6 +125,7 @@ impl Lobby<'_> {
     /// Brings a guest into the chat as a user of this member.
     #[doc(hidden)]
     pub async fn seat(self, person: Person, name: Name) -> Result<(User, PrivateLines), UserRefusal> {
+        // A guest's id has a lower serial than that of any other user, by which members tell the two apart.
         let serial = rand::random::<u16>() % chat::CLIENT_SERIAL;
         self.0.users.add(person.user_id(self.0.id(), serial), name).await
     }

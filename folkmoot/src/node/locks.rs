@@ -1,4 +1,11 @@
-//! Named locks, and requests for the keyspace behind them.
+//! The methods of [`Node`] for named locks, and for the replicated keys and sessions behind them.
+//!
+//! Suppose that hosts a and b both call `lock("migration")`. The log puts the two requests in order, so a gets a
+//! [`Lock`], and b waits in the lock's queue. Host a holds it through a *session*, which its member keeps renewing. If
+//! a dies, the session expires and b gets the lock, with a greater fencing token.
+//!
+//! The member decides all that. These methods give it a request, together with a `Ticket` whose drop ends the wait or
+//! the hold, so that a caller which goes away leaves nothing behind.
 
 use group::{Ended, Now};
 use keyspace::{Query, SessionId, Terms};
@@ -12,8 +19,8 @@ use crate::services::lock::{HeldLock, Lock, RevokedLock, Ticket};
 impl Node {
     /// Waits for the lock of this name, and returns a guard of it. It needs [`Builder::locks`](crate::Builder::locks).
     ///
-    /// Any member can hold a lock, whoever leads, and callers get it in the order in which they asked. No two have a valid
-    /// guard at once, provided that clocks drift by less than 2 %. Dropping the future leaves the queue.
+    /// Any member can hold a lock, whoever leads, and callers get it in the order in which they asked. No two have a
+    /// valid guard at once, provided that clocks drift by less than 2 %. Dropping the future leaves the queue.
     ///
     /// ```no_run
     /// # async fn migrate(node: folkmoot::Node) -> Result<(), folkmoot::LockError> {
@@ -26,7 +33,8 @@ impl Node {
     ///
     /// # Errors
     ///
-    /// The name is not usable, this member or its group has no locks, there are too many sessions, or the member has left.
+    /// The name is not usable, this member or its group has no locks, there are too many sessions, or the member has
+    /// left.
     pub async fn lock(&self, name: &str) -> Result<Lock, LockError> {
         self.lock_with(name, self.lock_options().await?).await
     }
@@ -59,6 +67,7 @@ impl Node {
     ///
     /// Nobody holds it, the level is lower, or those of [`locks`](Self::locks).
     pub async fn revoke_lock(&self, name: &str) -> Result<RevokedLock, LockError> {
+        // This only checks that the name is usable.
         LockOptions::default().terms(name, "")?;
         match self.sessions().ask_keyspace(Request::Revoke(name.into())).await? {
             Response::Revoked { holder, wait } => Ok(RevokedLock { holder, wait }),
@@ -66,6 +75,7 @@ impl Node {
         }
     }
 
+    /// Has `begin` give the member the ticket's request, and waits until the lock is granted or refused.
     async fn await_grant(
         &self,
         ticket: Ticket,
@@ -73,7 +83,8 @@ impl Node {
     ) -> Result<Lock, LockError> {
         let request = ticket.request;
         let granted = self.ask(move |cx, reply| {
-            // The notice of a dropped ticket may overtake this call.
+            // The notice of a dropped ticket may overtake this call. The request would then stay, with nobody to end
+            // it.
             if !reply.is_canceled() {
                 cx.outputs.layers.locks.await_grant(request, reply);
                 begin(cx.member, request, cx.now);

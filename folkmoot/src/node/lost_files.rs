@@ -68,7 +68,8 @@ impl LostFiles<'_> {
 
     /// Returns what is at stake if a member is removed. `member` is `None` for an absent one whose id is unknown.
     pub async fn last_copies(self, member: Option<PeerId>) -> Result<LastCopies, Ended> {
-        // A member that has just joined learns in a moment which files there are. A removal goes on even if it does not.
+        // A member that has just joined learns in a moment which files there are. A removal goes on even if it does
+        // not.
         let _ = self.node.archive().await_facts().await;
         let whereabouts = self.search(self.lacking().await?).await?;
         match member.and_then(|member| whereabouts.count_only_at(member)) {

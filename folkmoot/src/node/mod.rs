@@ -1,4 +1,15 @@
-//! The handle of a running member, for a program.
+//! [`Node`], the handle through which a program uses its running member.
+//!
+//! The member itself belongs to one task, the *driver*, and there is no lock around it. So a `Node` holds little more
+//! than channels to that task. `Node::leader`, for example, sends it a closure that reads the leader, and waits for the
+//! result. The private methods at the end of this file are the ways to do that: `call` for a result that is there at
+//! once, and `ask` and its variants for one that comes later.
+//!
+//! Chat messages and casts go their own ways, so that they can wait for a congested link while calls go on. When the
+//! last clone is dropped, the channels close, and the member leaves.
+//!
+//! This file has the basic chat and the log. Each submodule adds the methods of one subject, and `start` creates a
+//! `Node`.
 
 mod archive;
 mod builder;
@@ -76,9 +87,11 @@ const MAX_ENTRIES: usize = 10_000;
 pub struct Node {
     about: Arc<About>,
     calls: Sender<Call>,
+    /// The channel of the member's own chat messages.
     lines: Sender<Submit>,
     users: Users,
     casts: Arc<Casts>,
+    /// The links to the other members.
     mesh: Mesh,
     shared: Shared,
 }
@@ -209,7 +222,8 @@ impl Node {
         self.mesh.remove_seed(address);
     }
 
-    /// Records that the secret in use follows a `replaced` one and all that the group knows, so that no laptop goes back.
+    /// Records that the secret in use follows a `replaced` one and all that the group knows, so that no laptop goes
+    /// back.
     #[doc(hidden)]
     pub async fn record_secret(&self, replaced: Option<secure::SecretId>) -> Result<(), Ended> {
         let secret = self.mesh.secrets().first().id();
@@ -246,6 +260,7 @@ impl Node {
         let mut texts = texts.into_iter().peekable();
         loop {
             let together = take_together(&mut texts);
+            // Either all texts are sent, or the next one is invalid, and the check gives its error.
             if together.is_empty() {
                 let outcome = texts.next().map_or(Ok(()), |text| text::check(&text));
                 return (said, outcome.map_err(SayError::from));
@@ -266,8 +281,8 @@ impl Node {
     ///
     /// # Errors
     ///
-    /// The entry is too long, the backlog is full, or the member has left. After a long absence the member may learn that
-    /// the entry is confirmed, but not its place: [`AppendError::Unplaced`].
+    /// The entry is too long, the backlog is full, or the member has left. After a long absence the member may learn
+    /// that the entry is confirmed, but not its place: [`AppendError::Unplaced`].
     ///
     /// With fixed voters, an entry that still waits when this member gives up its history after a takeover is dropped.
     /// The error is then [`AppendError::Dropped`], or [`AppendError::Unknown`]
@@ -452,7 +467,7 @@ impl Node {
         self.ask(move |cx, reply| start(cx.member, cx.outputs.replies.add(reply), cx.now))
     }
 
-    /// Does the same for a request that the group answers by itself.
+    /// Like [`ask_member`](Self::ask_member), for a request that the group answers by itself.
     fn ask_group(
         &self,
         start: impl FnOnce(&mut Group, RequestNumber, Now) + Send + 'static,

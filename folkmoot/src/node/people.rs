@@ -1,4 +1,12 @@
-//! The group's accounts, and who else may join in a browser.
+//! Manages the group's *accounts*: lasting identities for people who chat in a browser.
+//!
+//! Ana adds an account for Ben, and sends him its sign-in link. His name is then reserved, he can use it on several
+//! devices, and he can be paged. The link's token belongs to a guest URL, and ends with that, as when the group's
+//! secret is replaced. Only a person can tell a theft from a routine change, so the links survive one only if somebody
+//! [confirms](People::confirm) them.
+//!
+//! These changes spread beside the log, so they need no quorum. Each waits until a disk has it, and returns the members
+//! that it has not reached yet.
 
 use chat::{Account, AccountError, DiskError, KeepError, Person, Receipt, Token};
 use group::{Ended, Name};
@@ -21,7 +29,7 @@ pub struct People<'a>(&'a Node);
 pub struct Spread {
     /// Those that do not have it yet.
     pub unreached: Vec<Name>,
-    /// The reference promises this field in the JSON replies.
+    /// Always empty. The reference promises this field in the JSON replies.
     older: [Name; 0],
 }
 
@@ -85,10 +93,14 @@ impl People<'_> {
     ///
     /// # Errors
     ///
-    /// A name is unknown or from a backup, the guest URL is open while several secrets are accepted, or there is no room.
+    /// A name is unknown or from a backup, the guest URL is open while several secrets are accepted, or there is no
+    /// room.
     pub async fn confirm(self, names: Option<Vec<String>>) -> Result<ConfirmedAccounts, AccountError> {
+        // This token is used only if the confirmation needs a new guest URL.
         let spare = Token(rand::random());
         let done = self.0.call(move |cx| {
+            // The member may not have noticed a change of the secret yet, and would confirm the links under the old
+            // one.
             follow_secrets(cx.member, cx.outputs.mesh(), cx.now);
             cx.member.confirm_accounts(names.as_deref(), spare, cx.now)
         });
@@ -102,8 +114,8 @@ impl People<'_> {
         })
     }
 
-    /// Signs an account or a guest out on every device, and keeps their messages and files. Returns the members that have
-    /// not been reached yet.
+    /// Signs an account or a guest out on every device, and keeps their messages and files. Returns the members that
+    /// have not been reached yet.
     ///
     /// # Errors
     ///
@@ -114,8 +126,8 @@ impl People<'_> {
         Ok(self.0.settle(receipts).await?.stored()?)
     }
 
-    /// Closes the guest URL to newcomers, or opens it. Nobody is signed out. [`Node::durably`] adds the check that a disk
-    /// has stored that.
+    /// Closes the guest URL to newcomers, or opens it. Nobody is signed out. [`Node::durably`] adds the check that a
+    /// disk has stored that.
     ///
     /// # Errors
     ///
@@ -155,6 +167,7 @@ impl People<'_> {
         self.0.call(move |cx| cx.member.chat().guests().lasting_link().unwrap_or(any)).await
     }
 
+    /// Waits until a disk has a change, and fails with `failure` if none does.
     async fn store(self, receipts: Vec<Receipt>, failure: DiskError) -> Result<Spread, AccountError> {
         let unreached = self.0.settle(receipts).await?.stored().or(Err(failure))?;
         Ok(Spread { unreached, older: [] })

@@ -1,4 +1,7 @@
-//! The way of a transfer's progress to the readers of updates.
+//! Reports the progress of a file transfer to the application, a few times a second.
+//!
+//! When Ana sends a large file, the transfer's thread calls [`Progress::report`] for each chunk. Most calls are
+//! ignored, and the others become an `Update::Transfer`, from which her terminal shows how far it has got.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -12,11 +15,15 @@ use crate::driver::Call;
 /// The time between two reports. A transfer that takes less has none.
 const REPORT_INTERVAL: Duration = Duration::from_millis(250);
 
+/// The reporter for one transfer. Its clones share one limit on the rate.
 #[derive(Clone, Debug)]
 pub(super) struct Progress {
+    /// The name of the file.
     name: String,
-    /// A transfer must not keep a member in its group that nobody else holds.
+    /// The channel to the member's event loop. It is weak, because a transfer must not keep a member in its group after
+    /// the program has dropped it.
     calls: WeakSender<Call>,
+    /// The time of the last report, or of the beginning.
     last: Arc<Mutex<Instant>>,
 }
 
@@ -25,6 +32,8 @@ impl Progress {
         Self { name, calls: node.calls.downgrade(), last: Arc::new(Mutex::new(Instant::now())) }
     }
 
+    /// Reports that `done` of `total` bytes are through a stage, unless the last report is too recent. It never waits,
+    /// so the report is lost if the channel is full.
     pub(super) fn report(&self, stage: Stage, done: u64, total: u64) {
         let mut last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
         if last.elapsed() >= REPORT_INTERVAL

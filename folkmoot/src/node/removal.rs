@@ -1,4 +1,11 @@
-//! Removing members from the group, and letting them back in.
+//! Removes members from the group, and lets them back in.
+//!
+//! A removal bans an id. But if Ana removes Cy, he still has the group's secret, and can make a new id in a second. So
+//! in a group of laptops, [`Removals::end_invitations`] also writes down the ids that Ana's member knows, without his.
+//! The secret then admits only those on that list, the *roll*, and anybody else needs a new invitation.
+//!
+//! A peer can thus be kept out by a ban or by the roll, and [`Node::allow`] lifts both. Decision 48 in `docs/decisions`
+//! has the design.
 
 use group::{AllowError, Ended, LeaderError, Name, RemoveError};
 use member::{Answer, Removable};
@@ -65,6 +72,8 @@ impl Removals<'_> {
     /// Returns whom a name or an id means in a removal.
     pub async fn whom_to_remove(self, given: &str) -> Result<Option<Removable>, Ended> {
         let given = given.to_owned();
+        // A member that a restore has locked out may have joined after the backup, and then the group's lists of names
+        // lack it.
         self.node
             .call(move |cx| cx.member.locked_out_member(&given, cx.now).or_else(|| cx.member.whom_to_remove(&given)))
             .await

@@ -1,4 +1,10 @@
-//! The rooms of the chat. They need no leader or quorum.
+//! Manages the rooms of the chat, and reads the messages of one.
+//!
+//! A room is only a label on messages in the one history: what Ana says in `db` is sent as `[#db] disk full`. The list
+//! of rooms spreads beside the log, as *facts* that members pass to each other, so a change needs no leader or quorum.
+//!
+//! A member that has just joined has no facts yet, and would call every room unknown. So all methods but
+//! [`Rooms::known`] first wait for them.
 
 use std::sync::{Arc, PoisonError};
 
@@ -9,7 +15,8 @@ use super::Node;
 use super::archive::FileSpace;
 use crate::messaging::query::{Posts, Query};
 
-/// The rooms of a group, through one member: see [`Node::rooms`]. [`Speaker::in_room`](crate::Speaker::in_room) writes to one.
+/// The rooms of a group, through one member: see [`Node::rooms`]. [`Speaker::in_room`](crate::Speaker::in_room) writes
+/// to one.
 ///
 /// Names ignore case and a leading `#`, and `main` is the room of all messages without another. Each change returns the
 /// room, and the members that have not been reached yet.

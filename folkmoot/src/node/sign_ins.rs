@@ -1,4 +1,10 @@
-//! The tokens of people's browsers, for a member that serves the page.
+//! Signs people's browsers in and out, for a member that serves the page.
+//!
+//! If a sign-in link were also the browser's token, signing out could revoke nothing without ending the person's
+//! identity. So when Ana opens her link on a borrowed computer, that browser exchanges it for a random token of its
+//! own. Signing out ends that token at every member, and her phone stays signed in.
+//!
+//! Decision 47 in `docs/decisions` has the design.
 
 use chat::{AccountError, BrowserKind, Token};
 use group::Name;

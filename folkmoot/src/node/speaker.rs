@@ -1,4 +1,13 @@
-//! What a member or one of its users does in the chat beyond plain text: replies, reactions, edits, retractions, waiting messages and files.
+//! What a member or one of its users does in the chat beyond plain text: replies, reactions, edits, retractions,
+//! private messages that wait for their recipient, and files.
+//!
+//! These share their options, so a [`Speaker`] collects those first, and its last method sends. Ana's program answers a
+//! message with `node.speaker().replying_to(id).say("on it")`. The room becomes a label in the text. What the message
+//! replies to, its key and its file travel beside it, as its *annotation*.
+//!
+//! A retraction does not go through the log. It spreads as a *fact*, which members pass to each other, so it needs no
+//! quorum. The methods that make one `settle` it: they wait until a disk has it, and return the members that it has not
+//! reached yet.
 
 use std::collections::BTreeMap;
 use std::io::Read;
@@ -39,6 +48,7 @@ const DEPOSIT_TIMEOUT: Duration = Duration::from_secs(2);
 #[derive(Clone, Copy, Debug)]
 pub struct Speaker<'a> {
     pub(super) node: &'a Node,
+    /// The author, unless that is the member itself.
     user: Option<&'a User>,
     reply_to: Option<MessageId>,
     key: Option<MessageKey>,
@@ -156,7 +166,7 @@ impl<'a> Speaker<'a> {
         let replied_to = target.as_ref().map(|target| target.text.as_str());
         let text = match self.node.rooms().known().compose(body, self.room, replied_to) {
             Ok(text) => text,
-            // Only a refusal is worth the wait for the facts.
+            // A member that has just joined may not know the room yet. Only a refusal is worth waiting for the list.
             Err(_) => self.node.rooms().current().await?.compose(body, self.room, replied_to)?,
         };
         Ok((text, target.map(|target| target.id)))
@@ -180,14 +190,15 @@ impl<'a> Speaker<'a> {
         self.send_reaction(id, &Reaction::new(with, false)?).await
     }
 
-    /// Replaces one of the author's public messages by a correction, and [retracts](Self::retract) the earlier text once
-    /// that is safe. Returns the correction, and the members that have not been reached yet. It is safe to repeat.
+    /// Replaces one of the author's public messages by a correction, and [retracts](Self::retract) the earlier text
+    /// once that is safe. Returns the correction, and the members that have not been reached yet. It is safe to repeat.
     ///
     /// # Errors
     ///
     /// See [`EditError`].
     pub async fn edit(self, id: MessageId, text: &str) -> Result<(MessageId, Vec<Name>), EditError> {
         let Some(post) = self.node.archive().find(id).await? else {
+            // A private message is not in the history, and its author should not be told that it is unknown.
             let is_private = self.sent_privately().await.is_ok_and(|sent| sent.contains_key(&id));
             return Err(if is_private { EditError::Private } else { EditError::Unknown(id) });
         };
@@ -220,7 +231,8 @@ impl<'a> Speaker<'a> {
         self.retract_as(Person::of(self.id()), id).await
     }
 
-    /// Does the same for this member or any guest, who need not be its user. A moderator can take down what members can.
+    /// Like [`retract`](Self::retract), for this member or any guest, who need not be its user. A moderator can take
+    /// down what members can.
     #[doc(hidden)]
     pub async fn retract_as(self, speaker: Person, id: MessageId) -> Result<Vec<Name>, PostError> {
         let Found { post, hidden, is_by_user } =
@@ -238,6 +250,7 @@ impl<'a> Speaker<'a> {
             let is_author = chat.guests().current(Person::of(message.from_id)) == speaker;
             let moderator = if may_take_down { by } else { None };
             match (is_author, moderator) {
+                // Members keep each retraction for good, so a guest may make only a limited number. A repeat is free.
                 (true, _) if is_new => chat.charge(speaker, now.instant)?,
                 (false, None) => return Err(PostError::NotAuthor(message.from)),
                 (false, Some(by)) if is_new => return Ok(chat.take_down(id, &post.annotation, by, now.instant)),
@@ -264,6 +277,7 @@ impl<'a> Speaker<'a> {
         let Self { key, written_at, .. } = self;
         let kept = self.node.call(move |cx| {
             let kept = cx.member.keep_once(from, &to, text, key, written_at, cx.now)?;
+            // The caller waits a moment for an outcome that may come soon: the delivery, or a copy at another member.
             let patience = match kept.state {
                 KeptState::Waiting if cx.member.chat().is_here(&to) => ATTEMPT_TIMEOUT,
                 KeptState::Waiting if cx.member.deliveries().is_depositing(&kept) => DEPOSIT_TIMEOUT,
@@ -274,8 +288,11 @@ impl<'a> Speaker<'a> {
         });
         let (waiting, patience) = kept.await??;
         let outcome = runtime::timeout(patience, &mut attempt).await.and_then(Result::ok);
+        // An outcome may arrive just after the timeout. It counts as told then, and becomes no event, so it is fetched
+        // once more after the channel is closed.
         attempt.close();
         let kept = outcome.or_else(|| attempt.try_recv().ok().flatten()).unwrap_or(waiting);
+        // A message that waits only here would be lost at a restart, unless this member's disk has stored it.
         let is_only_here = kept.state == KeptState::Waiting && !kept.is_deposited;
         if self.node.settle_locally().await? == Storage::Failed && is_only_here {
             return Err(DiskError::UnstoredMessage.into());
@@ -324,8 +341,9 @@ impl<'a> Speaker<'a> {
         self.node.call(move |cx| cx.member.chat().kept(author)).await
     }
 
-    /// Sends a file of exactly `size` bytes to everyone. `source` is read on another thread. Resolves once three members
-    /// hold the file, or all that can. [`Update::Transfer`](crate::Update::Transfer) reports the member's own progress.
+    /// Sends a file of exactly `size` bytes to everyone. `source` is read on another thread. Resolves once three
+    /// members hold the file, or all that can. [`Update::Transfer`](crate::Update::Transfer) reports the member's own
+    /// progress.
     ///
     /// # Errors
     ///
@@ -350,6 +368,7 @@ impl<'a> Speaker<'a> {
             file: stored.file.clone(),
             copies: stored.copies,
         };
+        // If anything above fails, the drop of `stored` frees the file's space at all members.
         stored.finish();
         Ok(sent)
     }
@@ -380,7 +399,8 @@ impl<'a> Speaker<'a> {
         self.node.call(move |cx| cx.member.deliveries().has_met_full_record(id)).await.unwrap_or(false)
     }
 
-    /// Returns the message that somebody means by an id. A reaction is shown as part of its target, so it stands for that.
+    /// Returns the message that somebody means by an id. A reaction is shown as part of its target, so it stands for
+    /// that.
     #[doc(hidden)]
     pub async fn find_subject(self, id: MessageId) -> Result<Post, PostError> {
         let find = |id| async move { self.node.archive().find(id).await?.ok_or(PostError::Unknown(id)) };
@@ -391,7 +411,8 @@ impl<'a> Speaker<'a> {
         }
     }
 
-    /// Replies to an open alert, by default to its latest message, even if `--keep` has deleted that or its room is archived.
+    /// Replies to an open alert, by default to its latest message, even if `--keep` has deleted that or its room is
+    /// archived.
     #[doc(hidden)]
     pub async fn answer_alert(self, alert: &OpenAlert, body: &str) -> Result<MessageId, SayError> {
         let room = alert.room.as_ref().map(|room| room.as_str());
@@ -399,6 +420,7 @@ impl<'a> Speaker<'a> {
         self.submit(&text, self.replying_to(self.reply_to.unwrap_or(alert.message)).annotation()).await
     }
 
+    /// Sends a reaction, which is a reply with a special text. It always goes to the room of its target.
     async fn send_reaction(self, id: MessageId, reaction: &Reaction) -> Result<MessageId, PostError> {
         let target = self.find_subject(id).await?.line.message.id;
         self.in_room(None).replying_to(target).say(&reaction.text()).await
@@ -411,6 +433,7 @@ impl<'a> Speaker<'a> {
         annotation
     }
 
+    /// Sends a finished text through the author's channel, and returns its id.
     async fn submit(self, text: &str, annotation: Annotation) -> Result<MessageId, SayError> {
         let (line, said) = Submit::one(self.id(), text)?;
         let line = line.annotated(annotation);

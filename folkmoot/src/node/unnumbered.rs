@@ -1,4 +1,9 @@
 //! The lookups with which a terminal works on messages that have no index.
+//!
+//! People name a message by its index, as in `#52`, but it gets one only when the group confirms it. Without a quorum,
+//! Ana could not reply to what Ben has just written. So her terminal shows such a message with a *handle*, a short name
+//! like `%kqxvtr`, and finds it again through this module. Unconfirmed messages wait in the *pool*, which the terminal
+//! can also list.
 
 use std::collections::BTreeSet;
 
@@ -22,7 +27,8 @@ pub struct Pooled {
 }
 
 impl Archive<'_> {
-    /// Returns all messages that have a handle, whether unconfirmed, confirmed, edited or retracted.
+    /// Returns all messages with this handle, whether unconfirmed, confirmed, edited or retracted. A handle is short,
+    /// so there may be several.
     #[doc(hidden)]
     pub async fn with_handle(self, handle: MessageHandle) -> Result<Vec<MessageId>, HistoryError> {
         let lookup = self.0.call(move |cx| {
@@ -33,6 +39,7 @@ impl Archive<'_> {
         if let Some(stored) = stored {
             entries.extend(stored.await?);
         }
+        // Other entries, such as annotations, have ids too, and are left out.
         let mut messages = Vec::new();
         for id in entries {
             if self.find_as_sent(id).await?.is_some() {

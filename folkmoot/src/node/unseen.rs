@@ -1,4 +1,8 @@
-//! The private messages that a member with a page or a terminal keeps until its owner has seen them.
+//! Gives a front end the private messages that a member keeps until its owner has seen them.
+//!
+//! Suppose that Ben writes to Ana while her browser is closed, or while she is away from her terminal. He is told that
+//! the message was delivered, so it must not be lost if her member restarts before she looks. The member therefore
+//! stores it, and her front end reports here when it has been shown or read.
 
 use group::{Ended, Private};
 use history::MessageId;
@@ -42,8 +46,8 @@ impl Inbox<'_> {
         self.node.call(|cx| cx.member.recently_read()).await
     }
 
-    /// Returns a function with which any thread can report that the owner has read a message. Unlike a clone of the node,
-    /// it does not keep the member running.
+    /// Returns a function with which any thread can report that the owner has read a message. Unlike a clone of the
+    /// node, it does not keep the member running.
     pub fn read_marker(self) -> Box<dyn Fn(MessageId) + Send> {
         let notices = self.node.users.notices.clone();
         Box::new(move |id| notices.send(Notice::Read(id)))

@@ -1,4 +1,14 @@
-//! A file between its arrival at this member and its message.
+//! Stores a file at this member and at others, before a message announces it.
+//!
+//! A message must not offer a file that nobody can fetch. So when Ana sends a photo, [`Stored::store`] first takes
+//! these steps:
+//!
+//! 1. It checks the size, the room and the message replied to, so that a mistake fails before any byte is read.
+//! 2. It reserves the space, which counts against Ana's quota if she is a guest.
+//! 3. It reads the photo into this member's store, and has other members copy it.
+//!
+//! The caller then sends the message, and calls [`Stored::finish`]. If it fails or gives up at any point before that,
+//! the drop of the reservation frees the space again.
 
 use std::io::Read;
 
@@ -40,6 +50,7 @@ pub struct Stored {
     reservation: Reservation,
 }
 
+/// An upload that the member knows of. Its drop tells the member whether a message has announced the file.
 #[derive(Debug)]
 struct Reservation {
     number: u64,
@@ -82,6 +93,8 @@ impl Stored {
             let progress = progress.clone();
             move |done| progress.iter().for_each(|progress| progress.report(stage, done, size))
         };
+        // This runs on the transfer's thread even if the caller has gone, so the member always learns which file to
+        // free.
         let stored = move |file: Attachment| {
             reservation.notices.send(Notice::Uploaded(reservation.number, file.id));
             Self { text: label + &file.text(), file, copies: 1, reservation }
@@ -98,6 +111,7 @@ impl Stored {
             }
         });
         stored.copies = replicated.await?;
+        // A guest may have used up their quota through other members meanwhile.
         let expired = has_expired();
         node.call(move |cx| cx.member.chat().check_upload(number, file, expired, cx.now)).await??;
         // The count includes this member's copy, which may have been discarded or have expired meanwhile.

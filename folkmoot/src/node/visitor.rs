@@ -1,4 +1,9 @@
-//! A look at a group before a member with a history joins it.
+//! Finds out whose group is behind an invitation, before a member with a history joins it.
+//!
+//! Suppose that Ana's laptop has missed a change of the secret, and she runs `folkmoot open --rejoin` with a new
+//! invitation. If that is for another group, joining would merge the two histories, and show her messages to strangers.
+//! So a [`Visitor`] first makes links under her identity, without a member behind them, and looks at what the peers say
+//! of their group. `group::kinship` gives the verdict.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -83,6 +88,7 @@ impl Visitor {
         kinship.flatten().ok_or_else(|| StartError::not_joined(config.join_timeout, attempts, self.identity().id()))
     }
 
+    /// Returns what this directory knows of its group, for comparison with the peers' answers.
     fn kin(&self) -> Kin {
         let Saved { identity, peers, restored, recovered, charter, .. } = &self.0;
         let members = peers.iter().map(|(peer, _)| *peer).chain([identity.id()]);

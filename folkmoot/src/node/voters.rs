@@ -1,7 +1,7 @@
 //! What the program needs to give up lost voters, and to say who is missing.
 //!
-//! For example, `remove --lost bob` first asks [`Voters::find_lost`] whom the name means. [`Voters::remove_lost`] then removes
-//! that member, has the leader take over without its vote, and returns once messages are confirmed again.
+//! For example, `remove --lost bob` first asks [`Voters::find_lost`] whom the name means. [`Voters::remove_lost`] then
+//! removes that member, has the leader take over without its vote, and returns once messages are confirmed again.
 
 use group::{Awaited, AwaitedVoter, Ended, Name};
 use member::Answer;

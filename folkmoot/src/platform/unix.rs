@@ -1,4 +1,7 @@
-//! The owners and permissions of files, and the room for more.
+//! The owners and permissions of files on Unix, and the room for more.
+//!
+//! Callers use these to refuse a secret that other users could read, to warn of a disk that is nearly full, and to
+//! share out the file descriptors. `windows.rs` has the same functions, so the callers need no `cfg`.
 
 use std::fs::{self, File, Metadata, OpenOptions, Permissions};
 use std::io;
@@ -40,7 +43,8 @@ pub fn set_mode(path: &Path, mode: u32) -> io::Result<()> {
 /// Gives a file the owner, the group and the permissions of another.
 ///
 /// Few processes may change an owner, and the Debian unit forbids even the attempt. So that is tried only if there is a
-/// difference, and a refusal counts only if it changes who has access: root reads any file, and a group may have no rights.
+/// difference, and a refusal counts only if it changes who has access: root reads any file, and a group may have no
+/// rights.
 pub(crate) fn copy_access(from: &Metadata, to: &File) -> io::Result<()> {
     let new = to.metadata()?;
     let owner = Some(from.uid()).filter(|owner| *owner != new.uid());

@@ -1,4 +1,7 @@
-//! Files. Each inherits the access control list of its directory, which is neither checked nor changed.
+//! The functions of `unix.rs` for Windows, where most of them have nothing to do.
+//!
+//! A file there inherits the access control list of its directory, which is neither checked nor changed. So every file
+//! passes for a private one of this user. Free space and the limit on open files count as unknown.
 
 use std::fs::{File, Metadata};
 use std::io;
@@ -22,6 +25,7 @@ pub(crate) fn is_unlinked(_: &Metadata) -> bool {
     false
 }
 
+/// Returns the mode of a private file, so that the checks of permissions pass.
 pub(crate) fn mode(_: &Metadata) -> u32 {
     0o600
 }

@@ -1,4 +1,10 @@
-//! The configuration of a member.
+//! The basic settings of a member: who it is, where it listens, and how it finds its group.
+//!
+//! `Config::new("ann".parse()?)` alone founds a group on loopback, which only this machine can reach. To span machines,
+//! Ann sets `bind`, `leaders` and `secrets`. If she forgets the secret, anybody who reaches the port could join and
+//! read, so [`Config::validate`] refuses that unless she says that it is meant.
+//!
+//! The settings for services, such as fixed voters and locks, are in `Builder`.
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, SocketAddrV6};
@@ -157,10 +163,12 @@ impl Config {
         if self.gateway.is_some() && !self.gateway_bind.is_loopback() && !is_guarded {
             return Err(ConfigError::InsecureGateway(self.gateway_bind));
         }
-        // Loopback keeps out other machines, but not the other users of this one. Without a secret they can join anyway.
+        // Loopback keeps out other machines, but not the other users of this one. Without a secret they can join
+        // anyway.
         if self.gateway.is_some() && self.gateway_token.is_none() && self.has_secret() {
             return Err(ConfigError::OpenGateway);
         }
+        // The transport has the rules for the remaining settings.
         Ok(transport::Config {
             group: self.group.clone(),
             heartbeat: self.heartbeat,

@@ -1,4 +1,11 @@
 //! The reasons why a member does not start.
+//!
+//! Each message says what to do, because whoever reads it has no running member to ask. A failed join, for example, has
+//! many causes. If the peer has answered but has another secret, the advice is to ask for an invitation, and not to
+//! check the address.
+//!
+//! The same error reaches people who run the program and people who embed the library. So settings are named by
+//! constants such as `VOTERS`, which read `--voters` for the first, and give the Rust name for the second.
 
 use std::io;
 use std::path::PathBuf;

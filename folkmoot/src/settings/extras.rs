@@ -1,4 +1,8 @@
-//! The settings beside [`Config`], and the checks that they fit it and the data directory.
+//! The settings of a member beyond [`Config`], and the checks that they fit it and the data directory.
+//!
+//! `Builder` fills most of them in, and the program sets the rest directly. They are checked in two steps.
+//! [`Extras::setup`] needs no disk, and refuses `--voters` without a data directory, for example. [`Extras::check`]
+//! runs once that is open, and refuses `--voters 3` on the history of a group that was founded without fixed voters.
 
 use std::fmt;
 use std::ops::RangeInclusive;
@@ -20,13 +24,13 @@ use crate::storage::Saved;
 
 const LOG_TARGET: &str = "node::settings::extras";
 
-/// The least size and age that may be kept.
+/// The least size and age that `--keep` may be given. The age is also the least for `--file-expiry`.
 const MIN_KEEP: (u64, Duration) = (1 << 20, Duration::from_secs(1));
 
 /// The limits of the time between two checks.
 const CHECK_INTERVALS: RangeInclusive<Duration> = Duration::from_millis(10)..=Duration::from_secs(3_600);
 
-/// See [`Builder`](crate::Builder).
+/// The further settings of a member. [`Builder`](crate::Builder) describes most of them.
 #[derive(Clone, Debug, Default)]
 pub struct Extras {
     pub(crate) file_quota: Option<u64>,
@@ -36,7 +40,8 @@ pub struct Extras {
     pub reading: Reading,
     /// True if no person sits at the member.
     pub is_headless: bool,
-    /// True for the member of `folkmoot open`. Others discover its port, and it takes no seat unless it has `voters`.
+    /// True for the member of `folkmoot open`, which is usually a laptop. Others discover its port, and it never
+    /// becomes a fixed voter unless it has `voters`.
     pub is_roaming: bool,
     /// True if a person has asked for a new group, which then begins at the latest level.
     pub creates_group: bool,
@@ -44,7 +49,7 @@ pub struct Extras {
     pub voters: Option<usize>,
     /// True if the member never founds a group.
     pub joins_only: bool,
-    /// True if the member takes no seat, and holds no guard. It never founds a group either.
+    /// True if the member never becomes a voter, and holds no guard. It never founds a group either.
     pub is_observer: bool,
     /// True if the member keeps the keyspace of named locks.
     pub has_locks: bool,
@@ -61,7 +66,8 @@ pub struct Extras {
     pub program: Option<String>,
     /// The feature that needs fixed voters, if any, for the error without them.
     pub needs_voters: Option<&'static str>,
-    /// Gets the pages. The member asks for a bounded number of runs at once, so the channel needs no bound.
+    /// The queue of the task that notifies people outside the chat. The member asks for a bounded number of runs at
+    /// once, so the channel needs no bound.
     pub pager: Option<Sender<PagerTask>>,
     /// True if the member pages accounts.
     pub pages_accounts: bool,
@@ -143,6 +149,7 @@ impl Extras {
         if self.never_founds() && config.leaders.is_empty() && !has_group {
             return Err(if self.is_observer { StartError::NothingToObserve } else { StartError::NothingToJoin });
         }
+        // The charter lists the founders of a group with fixed voters, so it has their number at the founding.
         let stored = saved.and_then(|saved| saved.charter.as_ref()).map(|charter| charter.founders().len());
         let path = || config.data_dir.clone().unwrap_or_default();
         // Whether the number has changed since the founding is for the log or the peers to say.
@@ -185,6 +192,7 @@ impl Extras {
         !matches!(self.reading, Reading::AtOnce | Reading::AtTerminal)
     }
 
+    /// Logs why the member cannot join yet, and tells the listener.
     pub(crate) fn report(&self, obstacle: &Obstacle, description: &str) {
         tracing::warn!(target: LOG_TARGET, "{}", group::text::escape(description));
         self.on_obstacle.iter().for_each(|listener| (listener.0)(obstacle, description));

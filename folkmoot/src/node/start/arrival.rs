@@ -1,4 +1,11 @@
-//! A starting member's first presence file, and what it learns from those of the others.
+//! Writes a starting member's presence file, and learns from those of the others on this machine.
+//!
+//! Each member without fixed voters locks a *presence file* while it runs, which names its group and its port. Suppose
+//! that ada has founded a group on port 8000, bob has joined through that port, and ada is killed. When she starts
+//! again without a data directory, nothing in her options leads to bob. His file does, so she joins him instead of
+//! founding a second group.
+//!
+//! `member::healing` has the rules, and decision 41 in `docs/decisions` the design.
 
 use member::healing::{self, PresenceFile};
 use tracing::warn;
@@ -13,6 +20,9 @@ use crate::time::clock::now;
 const LOG_TARGET: &str = "node::presence";
 
 /// Returns true if a member that joins, and may take any port, should not take the usual one.
+///
+/// Running members may still dial that port for somebody else. They would find this member there, and join their group
+/// to its own.
 pub(super) async fn is_usual_port_reserved(config: &Config, extras: &Extras) -> bool {
     // Beyond loopback, a firewall may let only the usual port through.
     if !config.any_port || !config.bind.is_loopback() {
@@ -33,6 +43,7 @@ pub(super) async fn arrive(config: &Config, extras: &Extras, mesh: &Mesh, saved:
     let mut file =
         PresenceFile::new(mesh.me(), &config.group, mesh.port(), &config.leaders, saved.is_some(), now().wall);
     let knows_other_machine = saved.is_some_and(|saved| saved.addresses().any(|address| !address.is_local()));
+    // The files prove nothing about members on other machines, so a group that may have any never heals by itself.
     file.is_networked |= !config.bind.is_loopback() || knows_other_machine;
 
     let seeds = config.leaders.clone();

@@ -1,4 +1,11 @@
-//! The task that deletes this member's copies of files under `--file-expiry` and `--keep`.
+//! The task that deletes this member's copies of old files.
+//!
+//! Under `--file-expiry`, a copy goes once the member has held it for that long. Under `--keep`, it goes with its
+//! message, and trimming the log usually sees to that. But suppose that host a returns after a month, and gets a
+//! snapshot in place of the entries that it has missed. Messages can then vanish without being trimmed here, and their
+//! files would stay for good.
+//!
+//! So whenever the part before the log has changed, the task *sweeps*: it looks for files whose messages are gone.
 
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -18,7 +25,9 @@ const INTERVAL: Duration = Duration::from_secs(5);
 /// What lies before the log. When this changes, files may have lost their messages.
 #[derive(Clone, Copy, Default, PartialEq)]
 struct Gap {
+    /// The last index whose entry this member has skipped by a snapshot.
     missed_through: Option<Index>,
+    /// The number of messages that are on this disk, but not in the history.
     stranded: u64,
     /// True while older messages are on their way, which may bring any of the files.
     is_filling: bool,
@@ -43,6 +52,7 @@ pub(super) fn start(extras: &Extras, driver: Handle, files: &Arc<Files>) {
     }
 }
 
+/// Looks at the files again and again. Returns `None` when the member has ended.
 async fn run(expiry: Option<Duration>, trims_log: bool, driver: Handle, files: Weak<Files>) -> Option<()> {
     let mut seen = Gap::default();
     // Every run sweeps once, because stranded messages may have expired before the first look.
@@ -52,8 +62,8 @@ async fn run(expiry: Option<Duration>, trims_log: bool, driver: Handle, files: W
         let gap = driver.call(Gap::of).await.ok()?;
         let files = files.upgrade()?;
         expiry.into_iter().for_each(|age| files.expire_older_than(age));
-        // Trimming the log deletes the files of what it trims. A snapshot from a peer skips old entries too, and after one
-        // interval the disk has it.
+        // Trimming the log deletes the files of what it trims. A snapshot from a peer skips old entries too, and after
+        // one interval the disk has it.
         let is_settled = gap == seen && !gap.is_filling;
         if trims_log && is_settled && Some(gap) != swept && sweep(&driver, &files).await.is_ok() {
             swept = Some(gap);
@@ -62,6 +72,7 @@ async fn run(expiry: Option<Duration>, trims_log: bool, driver: Handle, files: W
     }
 }
 
+/// Lets each file expire whose messages this member does not keep any more.
 async fn sweep(driver: &Handle, files: &Files) -> Result<(), HistoryError> {
     for (file, _) in files.list() {
         if is_before_the_log(driver, file).await? {

@@ -1,4 +1,21 @@
-//! The members behind the addresses to join through, for the founding of a group with fixed voters.
+//! Tells a starting member who is behind its seeds, so that a group with fixed voters can be founded.
+//!
+//! The *seeds* are the addresses in `--leader`. With `--voters 3`, a group is founded only when they lead to exactly
+//! three members without a history. A looser rule would let a host that has lost its disk found a second group beside
+//! the first. The crate `group` decides that, but it does no I/O, so this module looks up the names and asks the
+//! transport who has answered where.
+//!
+//! Suppose that all three hosts have the one seed `db:9000`, a name with three addresses. A seed leads to only one
+//! peer, so [`follow`] dials each address as a seed of its own. It then keeps giving the group a list like this:
+//!
+//! ```text
+//! db:9000   this member
+//! db:9000   the member b
+//! db:9000   nobody yet
+//! ```
+//!
+//! The group answers with its *obstacle*, the reason why it still waits. One that lasts is reported, so that the
+//! operator learns which host is missing.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
@@ -12,10 +29,10 @@ use transport::{Mesh, runtime};
 
 use crate::driver::{Context, Handle};
 
-/// The pause between two samples at the addresses.
+/// The pause between two looks at who is behind the seeds.
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(50);
 
-/// The same for a member that only joins. Hundreds may do so at once.
+/// The same pause for a member that dials no further addresses. It is longer because hundreds may join at once.
 const JOINING_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The pause between two lookups of the names, and the longest wait for one.
@@ -24,15 +41,18 @@ const RESOLVE_INTERVAL: Duration = Duration::from_secs(2);
 /// How long an obstacle lasts before it is reported. Members that start together would report several in a row.
 const REPORT_AFTER: Duration = Duration::from_millis(400);
 
-/// The same for a list that is too long or too short to found a group. That is normal for a new replica in a deploy, so
-/// the group gets time to answer, and a name gets looked up once more.
+/// How long a list that is too long or too short to found a group lasts before it is reported. That is normal for a new
+/// replica in a deploy, so the group gets time to answer, and a name gets looked up once more.
 const REPORT_COUNT_AFTER: Duration = Duration::from_secs(3);
 
 /// The most addresses behind one name that are dialled.
 const MAX_RESOLVED: usize = 32;
 
-/// Keeps the group informed about the `addresses`, and reports what it waits for, until this is dropped. A member that
-/// `dials_all` dials each machine behind a name: a founder needs them all, and the first may be as new as a joiner.
+/// Keeps the group informed about the seeds in `addresses`, and passes each lasting obstacle to `report`, with a
+/// description. It never returns. The start drops it once the member is admitted or has failed.
+///
+/// A member that `dials_all` dials each machine behind a name. A founder needs them all. So does a member that only
+/// joins, because the first machine to answer may be as new as itself.
 pub(crate) async fn follow(
     addresses: &[Address],
     dials_all: bool,
@@ -56,9 +76,11 @@ pub(crate) async fn follow(
             cx.member.group_mut().handle_listed(listed, cx.now);
             cx.member.group().obstacle().map(|obstacle| (explain(&obstacle, &machines, &cx), obstacle))
         });
+        // The member has ended, and the start gets the reason from the driver.
         let Ok(obstacle) = looked.await else { return pending().await };
         let is_count = matches!(obstacle, Some((_, Obstacle::Count { .. })));
         let patience = if is_count { REPORT_COUNT_AFTER } else { REPORT_AFTER };
+        // An obstacle is reported once, and only after it has stayed the same for a while.
         if obstacle != seen.0 {
             seen = (obstacle, Instant::now());
         } else if obstacle != reported && patience <= seen.1.elapsed() {
@@ -92,8 +114,10 @@ async fn resolve(name: &Address, known: &mut Vec<SocketAddr>) {
     }
 }
 
-/// Returns a name once for each machine behind it, with the peer there. A machine may have an address of each family, so
-/// the family counts in which most have answered.
+/// Returns a name once for each machine behind it, with the peer that has answered there, if any.
+///
+/// A machine may have both an IPv4 and an IPv6 address, and must not count as two founders. So only one family counts:
+/// that in which most have answered, or else the one with more addresses.
 fn listed(name: &Address, sockets: &[SocketAddr], cx: &Context<'_>) -> Vec<(Address, Option<PeerId>)> {
     let peer_at = |at: &Address| match cx.monitor.is_own(at) {
         true => Some(cx.member.group().me().id),
@@ -105,14 +129,16 @@ fn listed(name: &Address, sockets: &[SocketAddr], cx: &Context<'_>) -> Vec<(Addr
     };
     let peers =
         [family(false), family(true)].into_iter().max_by_key(|peers| (peers.iter().flatten().count(), peers.len()));
+    // A name that has not been looked up counts as one machine.
     let peers = peers.filter(|peers| !peers.is_empty()).unwrap_or_else(|| vec![peer_at(name)]);
     peers.into_iter().map(|peer| (name.clone(), peer)).collect()
 }
 
-/// The addresses that are dialled only because a name leads to them.
+/// The addresses that are dialled only because a name leads to them. Dropping this stops those dials.
 struct ExtraSeeds<'a>(&'a Mesh, BTreeSet<Address>);
 
 impl ExtraSeeds<'_> {
+    /// Dials an address, unless it is among the `given` seeds, which must stay when this is dropped.
     fn add(&mut self, address: Address, given: &[Address]) {
         if !given.contains(&address) && self.1.insert(address.clone()) {
             self.0.add_seed(address);

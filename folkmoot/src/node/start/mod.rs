@@ -1,4 +1,18 @@
-//! The start of a member: it acquires its disk, port and threads, and then joins them to a driver.
+//! Starts a member: acquires its disk, port and threads, and joins them to a driver, the event loop that runs it.
+//!
+//! [`start_holding`] has the steps, each of which needs those before it:
+//!
+//! 1. It checks the settings, and opens the data directory, which has the member's identity and the addresses of its
+//!    group.
+//! 2. It listens under that identity. The result is the *mesh*, the member's links to the others.
+//! 3. It starts the parts beside the driver: files, the state machine and the gateway.
+//! 4. It creates the member from what the disk has kept, dials its *seeds* (the addresses to join through), and spawns
+//!    the driver.
+//! 5. It waits until the group has admitted the member, or the member has founded one.
+//!
+//! Suppose that step 2 fails because the port is taken, and Ana's program tries again at once with another. The
+//! directory must be unlocked by then, which a mere drop would not wait for. So what is acquired stays in [`Held`]
+//! until the driver takes it over, and a failed start closes it before it returns.
 
 mod arrival;
 mod expiry;
@@ -72,6 +86,7 @@ pub(super) fn start(
     Box::pin(start_or_release(config, extras, machine))
 }
 
+/// Starts a member, and closes whatever it has acquired if that fails before there is a driver.
 async fn start_or_release(
     config: Config,
     extras: Extras,
@@ -97,6 +112,7 @@ async fn start_or_release(
     Ok((node, events))
 }
 
+/// Takes the steps of a start. Until the driver runs, `held` has what the caller must close after an error.
 async fn start_holding(
     held: &mut Held,
     config: &Config,
@@ -114,6 +130,7 @@ async fn start_holding(
     let may_found = extras.voters.is_some() && saved.as_ref().is_none_or(|saved| saved.charter.is_none());
     let remembered = saved.iter().flat_map(|saved| &saved.peers).map(|(_, address)| address);
     let seeds: Vec<_> = config.leaders.iter().chain(remembered).cloned().collect();
+    // A founder of fixed voters keeps its port, because the other founders have it in their lists.
     let takes_any_port = (extras.is_roaming || !seeds.is_empty()) && !may_found;
     let config = &seeds::choose_address(config, extras, saved.as_ref(), takes_any_port).await;
     let listening = seeds::listen(config, saved.as_ref(), read_roll(config).await?, takes_any_port).await;
@@ -153,11 +170,13 @@ async fn start_holding(
         }
     }
     let member = new_member(config, &mesh, seeds, fallbacks, setup, saved);
+    // The disk may still have files whose messages are all retracted.
     for (file, _) in stored_files.into_iter().filter(|(file, _)| member.chat().is_withdrawn(*file)) {
         shared.files.remove(file);
     }
     let (calls, call_inputs) = async_channel::bounded(CALL_QUEUE);
     let (lines, message_inputs) = async_channel::bounded(MESSAGE_QUEUE);
+    // From here on the driver closes the disk and the mesh, so `held` is emptied.
     let (storage, storage_events) = std::mem::take(held).storage.unzip();
     let inputs = Inputs::new(storage_events, machine_inputs, links, call_inputs, message_inputs, user_inputs);
     let casts = Arc::new(Casts::new(mesh.clone()));
@@ -175,6 +194,7 @@ async fn start_holding(
     let report = |obstacle: &_, why: &_| extras.report(obstacle, why);
     expiry::start(extras, handle.clone(), &shared.files);
     let following = founding::follow(&config.leaders, may_found || extras.never_founds(), (&mesh, &handle), &report);
+    // `following` never ends, and runs only for as long as the admission takes.
     let Either::Left((admitted, _)) = select(admitted, pin!(following)).await;
     let admitted_with = admitted.unwrap_or(Err(StartError::Interrupted))?;
     // The name may differ from the requested one, if two groups met meanwhile.
@@ -192,7 +212,8 @@ async fn start_holding(
     Ok((Node { about: Arc::new(about), calls, lines, users, casts, mesh, shared }, events))
 }
 
-/// Reads the roll of an earlier run. It must be in force before the member listens.
+/// Reads the list of the only ids that the secret still admits after a removal, if there is one. It must be in force
+/// before the member listens, or a removed person could get in under a new id.
 async fn read_roll(config: &Config) -> Result<Option<transport::KeptRoll>, RollFileError> {
     let Some(path) = config.data_dir.as_deref().map(roll_file::path) else { return Ok(None) };
     let file = path.clone();
@@ -236,8 +257,8 @@ async fn open(held: &mut Held, config: &Config, extras: &Extras) -> Result<(Opti
     Ok((Some(saved), blobs))
 }
 
-/// Starts the gateway, if there is one. It answers clients at once, if only to say that nobody can join yet. Returns its
-/// reader of events, and a channel that closes at its end.
+/// Starts the gateway, if there is one. It answers clients at once, if only to say that nobody can join yet. Returns
+/// its reader of events, and a channel that closes at its end.
 fn start_gateway(
     listener: Option<PlainListener>,
     config: &Config,
@@ -250,7 +271,8 @@ fn start_gateway(
     Ok((Some(reader), ended))
 }
 
-/// Creates the member from what its disk has kept, and dials everybody whom it knows of.
+/// Creates the member from what its disk has kept, and dials everybody whom it knows of. `fallbacks` are members on
+/// this machine, which it dials only if all `seeds` fail.
 fn new_member(
     config: &Config,
     mesh: &Mesh,

@@ -1,4 +1,11 @@
-//! The choice of the port on which a member listens.
+//! Chooses the port on which a member listens.
+//!
+//! Several members on one machine cannot all have the usual port, and people should not have to number them. So unless
+//! a port was asked for, a member tries several. Suppose that bob had port 8003 in his last run:
+//!
+//! 1. He tries 8003, where the others still dial him.
+//! 2. He tries the usual port, 8000.
+//! 3. He takes any free port, but only if he joins a group. A founder fails instead, because others must know its port.
 
 use std::net::SocketAddr;
 
@@ -7,7 +14,8 @@ use transport::{Events, ListenError, Mesh};
 
 use crate::settings::config::Config;
 
-/// Returns the ports to try, in order. `last` is the address that others dialled last time.
+/// Returns the ports to try, in order, where 0 is any free one. `last` is the address that others dialled last time,
+/// and `joins` is false for a founder.
 pub(crate) fn to_try(config: &Config, last: Option<&Address>, joins: bool) -> Vec<u16> {
     if !config.any_port {
         return vec![config.port];

@@ -1,7 +1,7 @@
 //! The members of this process that are still leaving, although the program has dropped them.
 //!
-//! Dropping a [`Node`](crate::Node) only begins its departure, and gives the program nothing to wait for. A start with the
-//! same data directory or port would find that in use, so it waits here until the earlier member has ended.
+//! Dropping a [`Node`](crate::Node) only begins its departure, and gives the program nothing to wait for. A start with
+//! the same data directory or port would find that in use, so it waits here until the earlier member has ended.
 
 use std::convert::Infallible;
 use std::path::{self, PathBuf};

@@ -1,4 +1,11 @@
 //! A member's first steps on the network: it listens, and dials its seeds and the members of its last run.
+//!
+//! *Seeds* are the addresses to join through, and whoever answers at one is welcome. A remembered address is dialled
+//! only for the member that had it. So when Ana restarts without any `--leader`, her member still finds Ben's where it
+//! was last time.
+//!
+//! Laptops get their addresses anew from each network, so Ben's may by then be Cy's. A laptop therefore also dials its
+//! latest remembered addresses as seeds: see [`dial_for_anybody`].
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
@@ -13,7 +20,8 @@ use crate::storage::Saved;
 /// The most remembered addresses at which a laptop accepts any member.
 const MAX_REASSIGNED: usize = 8;
 
-/// Returns the settings with the address and the port that the member tries by default. `joins` is true if any port will do.
+/// Returns the settings with the address and the port that the member tries by default. `joins` is true if any port
+/// will do.
 pub(super) async fn choose_address(config: &Config, extras: &Extras, saved: Option<&Saved>, joins: bool) -> Config {
     let mut config = Config { bind: address_to_bind(config, extras, saved), ..config.clone() };
     if joins && arrival::is_usual_port_reserved(&config, extras).await {
@@ -59,22 +67,26 @@ pub(crate) async fn listen(
     };
     let last = saved.and_then(|saved| saved.address.as_ref());
     let (mesh, events) = ports::listen(settings, ports::to_try(config, last, joins)).await?;
+    // From this call on, the log of connections calls a peer accepted only once it is a member. Its name may still be
+    // refused after its link is up.
     mesh.record_members(&[]);
     mesh.set_allowed(config.allowed.clone());
     Ok((mesh, events))
 }
 
-/// Tells the mesh which members were removed in earlier runs. The driver does that too, but a dial can finish before its
-/// first turn. If a removed member then refused this one, this member would believe it and exit.
+/// Tells the mesh which members were removed in earlier runs. The driver does that too, but a dial can finish before
+/// its first turn. If a removed member then refused this one, this member would believe it and exit.
 pub(super) fn bar_removed(mesh: &Mesh, saved: &Saved) {
     let me = mesh.me().id;
     mesh.set_barred(saved.restored.register.bans().filter(|(peer, _)| *peer != me).collect());
 }
 
+/// Dials the seeds, and each remembered member at its last address.
 pub(crate) fn dial(mesh: &Mesh, seeds: &[Address], remembered: Vec<(PeerId, Address)>) {
     seeds.iter().for_each(|address| mesh.add_seed(address.clone()));
     for (peer, address) in remembered.into_iter().filter(|(_, address)| !seeds.contains(address)) {
-        // An id from before members had keys changes with the upgrade, so only the address can identify its owner.
+        // Ids that are derived from keys are UUIDs of version 8. An id from before members had keys changes with the
+        // upgrade, so only the address can identify its owner.
         if peer.uuid().get_version_num() == 8 { mesh.remember(peer, address) } else { mesh.add_seed(address) }
     }
 }
