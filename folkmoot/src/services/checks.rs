@@ -1,4 +1,10 @@
 //! Runs the application's health checks, each on a thread of its own and within its time.
+//!
+//! A check is the application's code, and may block. Suppose that it asks a database which hangs. The member must go on
+//! sending heartbeats, and must learn in time that the check has not passed. So the check counts as failed at its
+//! deadline, although its thread cannot be stopped.
+//!
+//! The member decides when to run a check, and what follows from its result.
 
 use std::fmt;
 use std::sync::Arc;
@@ -30,6 +36,7 @@ impl Check {
         Self(Arc::new(Mutex::new(Box::new(function))))
     }
 
+    /// Runs the function once. `limit` includes the wait for an earlier run that still hangs.
     async fn run(self, limit: Duration) -> Result<(), String> {
         let deadline = Instant::now() + limit;
         let running = async {
@@ -37,6 +44,7 @@ impl Check {
             let ended = runtime::spawn_blocking(move || function(deadline)).await;
             ended.unwrap_or_else(|error| Err(format!("it could not run: {error}")))
         };
+        // An error that comes at the deadline is reported as a timeout too.
         let result =
             runtime::timeout(limit, running).await.filter(|result| result.is_ok() || Instant::now() < deadline);
         result.unwrap_or_else(|| Err(format!("it took longer than {limit:?}")))
@@ -44,6 +52,7 @@ impl Check {
 }
 
 impl Checks {
+    /// Returns the future of the run that the member asks for, or `None` if there is no check of that kind.
     pub(crate) fn run(&self, run: CheckRun) -> Option<impl Future<Output = Result<(), String>> + use<>> {
         let check = if run.kind == CheckKind::Host { &self.host } else { &self.job };
         check.clone().map(|check| check.run(run.limit))

@@ -1,4 +1,12 @@
-//! Programs' own requests, which this member carries out while it leads.
+//! Runs a program's handlers for the requests that reach this member while it leads.
+//!
+//! Suppose that every replica has called `Node::handle_requests("next-id", handler)`, and one of them asks for an id.
+//! The leader's member emits a task, and [`Handlers::run`] finds the handler by its name. The outcome goes back to the
+//! member, which answers the asker.
+//!
+//! A handler is the program's code. If it blocked the member's event loop, heartbeats would stop and the member would
+//! lose the lead. So handlers run on a thread of their own, where a panic fails only its request. A program that
+//! prefers its own runtime takes the requests as a stream, [`Requests`].
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -64,7 +72,8 @@ pub(crate) struct Handler {
     may_block: bool,
 }
 
-/// The requests of one name, for the program to serve on its own runtime: see [`Node::requests`](crate::Node::requests).
+/// The requests of one name, for the program to serve on its own runtime: see
+/// [`Node::requests`](crate::Node::requests).
 #[derive(Debug)]
 pub struct Requests(mpsc::Receiver<Request>);
 
@@ -105,7 +114,7 @@ impl Stream for Requests {
 #[derive(Default)]
 pub(crate) struct Handlers {
     by_name: BTreeMap<String, Handler>,
-    /// The way to the handlers' thread, which starts with the first request for it.
+    /// The queue of the handlers' thread, which starts with the first request for it.
     thread: Option<mpsc::UnboundedSender<BoxFuture<'static, ()>>>,
 }
 
@@ -165,6 +174,7 @@ impl Handlers {
         }
     }
 
+    /// Starts a handler. Its channel closes without an outcome if it panics, or if there is no thread for it.
     fn begin(&mut self, Handler { does, may_block }: Handler, id: RequestId, job: Job) -> oneshot::Receiver<Done> {
         let (mut done, outcome) = oneshot::channel();
         let work = async move {

@@ -1,4 +1,13 @@
-//! The guard of the leader's lease.
+//! The guard that a program holds while it works as the leader.
+//!
+//! Only the holder of the *lease* may work, and the lease ends at a deadline unless a majority renews it. A [`Leading`]
+//! shows the program that deadline, and shows the member that the work may still be running.
+//!
+//! Suppose that host a steps down. Its member ends the guard's time, so `lost` resolves. The program stops its work and
+//! drops the guard, which sends the member a notice. Only then does the lease pass on, or else when the time for
+//! stopping is over. So the two hosts never work at once.
+//!
+//! [`Guards`] is the other end, at the driver (the member's event loop).
 
 use std::fmt::Display;
 use std::sync::{Arc, OnceLock};
@@ -25,6 +34,7 @@ pub struct Leading(Arc<Guard>);
 struct Guard {
     fence: Fence,
     term: Term,
+    /// Why the work has failed, if it has. The first reason stands.
     failure: OnceLock<Failure>,
     notices: Notices,
 }
@@ -35,6 +45,7 @@ pub(crate) struct Wait(pub(crate) Notices);
 /// The driver's end of the guards.
 #[derive(Debug)]
 pub(crate) struct Guards {
+    /// The time of the present lease, which all its guards share.
     current: Option<Grant>,
     waiting: Vec<oneshot::Sender<Leading>>,
     notices: Notices,
@@ -69,11 +80,13 @@ impl Leading {
         self.end_with(Failure::Transient(format!("its work failed ({reason})")));
     }
 
+    /// Like [`fail`](Self::fail), for any kind of failure.
     #[doc(hidden)]
     pub fn end_with(self, failure: Failure) {
         self.0.failure.get_or_init(|| failure);
     }
 
+    /// Returns the time for which the lease is held.
     #[doc(hidden)]
     pub fn term(&self) -> &Term {
         &self.0.term
@@ -105,6 +118,7 @@ impl Guards {
         Self { current: None, waiting: Vec::new(), notices }
     }
 
+    /// Adds a caller that gets the next guard.
     pub(crate) fn await_next(&mut self, caller: oneshot::Sender<Leading>) {
         self.waiting.push(caller);
     }
@@ -124,7 +138,10 @@ impl Guards {
         self.waiting.drain(..).for_each(|caller| _ = caller.send(Leading(guard.clone())));
     }
 
-    /// Moves the end of the guards, or ends them now. Returns false if they had lapsed before they could be extended.
+    /// Moves the end of the guards to `to`, or ends them at once if that is `None`.
+    ///
+    /// Returns false if they had lapsed before they could be extended. The program may have seen that and stopped, so
+    /// they stay lapsed, and the member must give up this lease.
     pub(crate) fn extend(&mut self, to: Option<Instant>) -> bool {
         if to.is_none() {
             self.current = None;

@@ -1,4 +1,12 @@
-//! The guard of a named lock.
+//! The guard that a program holds while it has a named lock.
+//!
+//! A lock ends at a deadline unless its member renews it, so that a dead holder cannot keep it. A [`Lock`] shows the
+//! program that deadline, and releases the lock when it is dropped.
+//!
+//! Suppose that Ana's program waits for the lock `migration`. Its request has a [`Ticket`], and [`Locks`], the other
+//! end at the driver (the member's event loop), keeps her channel under the ticket's number. When the member reports
+//! the grant, the ticket moves into her `Lock`. So the same drop tells the member that she has stopped waiting, or that
+//! she has finished.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -14,7 +22,8 @@ use crate::services::term::{Grant, Term};
 
 /// The assurance that nobody else holds a named lock: see [`Node::lock`](crate::Node::lock).
 ///
-/// Stop the work when [`lost`](Self::lost) resolves, within the lock's stopping time. Dropping the guard releases the lock.
+/// Stop the work when [`lost`](Self::lost) resolves, within the lock's stopping time. Dropping the guard releases the
+/// lock.
 #[derive(Debug)]
 #[must_use = "the lock is released as soon as the guard is dropped"]
 pub struct Lock {
@@ -61,6 +70,7 @@ pub(crate) struct Ticket {
     pub(crate) request: u64,
     /// False if the work may outlast this, so that the lock must expire instead.
     pub(crate) has_stopped: bool,
+    /// The caller of [`Lock::release`], who waits for the group's confirmation.
     caller: Option<oneshot::Sender<bool>>,
     notices: Notices,
 }
@@ -71,6 +81,7 @@ type Waiter = oneshot::Sender<Result<(Fence, Term), LockError>>;
 #[derive(Debug, Default)]
 pub(crate) struct Locks {
     waiting: BTreeMap<u64, Waiter>,
+    /// Removing a grant ends the time of its guard.
     held: BTreeMap<u64, Grant>,
     releasing: BTreeMap<u64, oneshot::Sender<bool>>,
 }
@@ -109,8 +120,8 @@ impl Lock {
         while self.term.nap().await {}
     }
 
-    /// Releases the lock, and returns true once the group has confirmed that. After 3 s without a quorum it returns false,
-    /// and the lock is released or expires later.
+    /// Releases the lock, and returns true once the group has confirmed that. After 3 s without a quorum it returns
+    /// false, and the lock is released or expires later.
     pub async fn release(mut self) -> bool {
         let (caller, confirmed) = oneshot::channel();
         self.ticket.has_stopped = true;
@@ -139,6 +150,7 @@ impl Ticket {
         Self { request: Self::next_request(), has_stopped: true, caller: None, notices }
     }
 
+    /// Returns a number that no other request for a lock has in this process.
     pub(crate) fn next_request() -> u64 {
         static NEXT: AtomicU64 = AtomicU64::new(0);
         NEXT.fetch_add(1, Ordering::Relaxed)
@@ -157,12 +169,14 @@ impl Locks {
         self.waiting.insert(request, caller);
     }
 
+    /// Ends the wait or the hold of a request. `caller` learns later whether the release is confirmed.
     pub(crate) fn handle_dropped(&mut self, request: u64, caller: Option<oneshot::Sender<bool>>) {
         self.waiting.remove(&request);
         self.held.remove(&request);
         self.releasing.extend(caller.map(|caller| (request, caller)));
     }
 
+    /// Passes on what the member reports about a request.
     pub(crate) fn handle_event(&mut self, request: u64, event: LockEvent) {
         match event {
             LockEvent::Granted(token, until) => {
@@ -171,9 +185,11 @@ impl Locks {
                         caller.send(Ok((Fence(token), self.held.entry(request).or_insert(Grant::new(until)).term())));
                 }
             }
+            // If the guard has lapsed meanwhile, its holder may have seen that, so it stays lapsed.
             LockEvent::Extended(until) => _ = self.held.get(&request).map(|grant| grant.extend(until)),
             LockEvent::Failed(error) => _ = self.waiting.remove(&request).map(|caller| caller.send(Err(error))),
             LockEvent::Released(is_confirmed) => _ = self.releasing.remove(&request).map(|it| it.send(is_confirmed)),
+            // The lock is lost.
             _ => _ = self.held.remove(&request),
         }
     }

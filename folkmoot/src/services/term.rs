@@ -1,4 +1,12 @@
 //! The time for which a lease or a lock holds, as its guards see it.
+//!
+//! A guard must know by itself when its time is over, because the member that would tell it may hang. So the guard's
+//! [`Term`] and the member's [`Grant`] share a deadline. The member moves it with each renewal, and the guard compares
+//! it with the clock.
+//!
+//! Suppose that a laptop sleeps for an hour while it holds a lock. Somebody else has the lock by then, so the deadline
+//! is on a clock that counts sleep. And a term that has run out is never extended, because its holder may have seen
+//! that and stopped.
 
 use std::convert::Infallible;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -10,7 +18,7 @@ use transport::{clock, runtime};
 /// The longest time between two looks at the clock. Timers stand still while the machine sleeps, and a term does not.
 const MAX_NAP: Duration = Duration::from_millis(250);
 
-/// Clones are the same term.
+/// A guard's view of its deadline. Clones are the same term.
 #[derive(Clone, Debug)]
 pub struct Term {
     /// Its end on the clock that counts sleep. Once that has passed, it is never extended.
@@ -27,6 +35,7 @@ pub(super) struct Grant {
 }
 
 impl Term {
+    /// Returns the end on the clock of `Instant::now`, which the program uses.
     pub(super) fn valid_until(&self) -> Instant {
         crate::time::clock::alarm(*self.until())
     }
@@ -78,6 +87,7 @@ impl Grant {
 
 impl Drop for Grant {
     fn drop(&mut self) {
+        // This moves the end to the present. The channel closes afterwards, and wakes those who wait.
         self.extend(clock::now());
     }
 }

@@ -1,5 +1,12 @@
-//! Requests from one member to another, for files, snapshots and guests' commands. They do not pass through the
-//! driver on their way out, so any thread can send them.
+//! Requests from one member to another, for files, snapshots and guests' commands.
+//!
+//! Transfers run on threads of their own, and their bytes must not delay the member's timers. So requests and answers
+//! go straight to the links, and any thread can send them. Only incoming ones pass through the driver (the member's
+//! event loop), which hands them to [`Exchange::handle_envelope`].
+//!
+//! Suppose that host a wants a chunk from host b. [`Exchange::ask`] sends an *envelope*: a tag that names the service,
+//! then the request's number and its content. At b it waits in the queue of that tag. The answer has the same number,
+//! by which a finds its caller. Nothing is repeated here, so a caller that gets `None` asks again, or elsewhere.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -21,7 +28,7 @@ const MAX_REQUESTS: usize = 1024;
 /// The bytes in a link's queue above which a chunk waits, so that the chat always finds room there.
 const MAX_QUEUED_BYTES: usize = 1024 * 1024;
 
-/// How long it waits at most.
+/// How long a chunk waits at most for room in that queue.
 const MAX_QUEUE_WAIT: Duration = Duration::from_secs(10);
 
 /// A request from another member.
@@ -38,6 +45,7 @@ pub struct Asked {
 pub struct Exchange {
     mesh: Mesh,
     state: Mutex<State>,
+    /// The queue of incoming requests for each tag.
     services: BTreeMap<u16, (Sender<Asked>, Receiver<Asked>)>,
 }
 
@@ -46,6 +54,7 @@ struct State {
     /// The reachable peers that understand requests.
     peers: BTreeSet<PeerId>,
     last_number: u64,
+    /// The open requests by their numbers, each with the peer that was asked.
     waiting: BTreeMap<u64, (PeerId, oneshot::Sender<Bytes>)>,
 }
 
@@ -73,6 +82,7 @@ impl Exchange {
         let mut state = self.state();
         state.last_number += 1;
         let waiting = Waiting(self.clone(), state.last_number);
+        // For any other peer `reply` is dropped, so the caller gets `None` at once.
         if state.peers.contains(&peer) {
             state.waiting.insert(waiting.1, (peer, reply));
             drop(state);
@@ -122,7 +132,8 @@ impl Exchange {
         Instant::now() < deadline
     }
 
-    /// Returns the bytes that wait for the fullest link on the way to a peer, as far as this member knows.
+    /// Returns the bytes that wait on the link to a peer. Without a direct link, it returns those of the fullest one,
+    /// since any may be the relay.
     fn queued_for(&self, peer: PeerId) -> usize {
         let queued = self.mesh.traffic().queued;
         let direct = queued.iter().find(|(neighbour, _)| *neighbour == peer);
@@ -136,6 +147,7 @@ impl Exchange {
         _ = if is_reachable { state.peers.insert(peer) } else { state.peers.remove(&peer) };
     }
 
+    /// Queues a peer's request, or passes its answer to the caller. An answer counts only from the peer that was asked.
     pub(crate) fn handle_envelope(&self, from: PeerId, tag: u16, mut content: Bytes) {
         let Ok(number) = content.try_get_u64() else { return };
         if let Some((requests, _)) = self.services.get(&tag) {

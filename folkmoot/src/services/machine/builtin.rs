@@ -1,7 +1,9 @@
-//! The keyspace of `--locks` as a state machine.
+//! Presents the keyspace of `--locks` as a state machine, so that it shares the code for snapshots.
 //!
-//! The live keyspace belongs to the member. The machine's thread borrows it to save a snapshot, and returns each one that it
-//! loads, so that the driver never waits for the disk.
+//! The live keyspace belongs to the member, which applies the entries itself, because grants and expiry depend on the
+//! result at once. But the member must never wait for the disk. So [`Builtin`] only holds a keyspace on its way to or
+//! from a file, on the machine's thread. To save a snapshot, [`swap`] puts the member's image in. After loading one, it
+//! takes the result out for the member.
 
 use std::any::Any;
 use std::io::{self, Read, Write};
@@ -31,7 +33,8 @@ impl StateMachine for Builtin {
     }
 }
 
-/// Exchanges the state of a machine for an image, unless it is a program's own.
+/// Puts `image` into the built-in machine, and returns what that held before. For a program's own machine it changes
+/// nothing, and returns `None`.
 pub(super) fn swap(machine: &mut dyn Any, progress: &mut Progress, image: Image) -> Option<Image> {
     let Builtin(keyspace) = machine.downcast_mut()?;
     Some(Image {

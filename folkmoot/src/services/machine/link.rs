@@ -1,4 +1,13 @@
-//! The driver's end of a state machine: tasks go to its thread, and requests and outcomes come back.
+//! The driver's end of a program's state machine, which runs on a thread of its own.
+//!
+//! The driver is the member's event loop, and must not wait for the machine or for the group. So it keeps each caller
+//! here under the number of a request. When Ana's program submits a write:
+//!
+//! 1. [`Link::handle`] gives the entry to the member, which sends it once there is a quorum and room in the backlog.
+//! 2. [`Link::finish_write`] gets the entry's id, and hands Ana on to the machine's thread.
+//! 3. Once the entry is confirmed, [`Link::run`] gives that thread the task of applying it, and the thread answers Ana.
+//!
+//! A read likewise waits here for the index that the state must have reached.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +22,9 @@ use store::state::States;
 pub(crate) enum Input {
     /// The kind and the bytes of an entry, and its caller.
     Write(u16, Bytes, Box<dyn Writer>),
+    /// A read that must see all writes which were acknowledged before it.
     Read(Reader),
+    /// The result of a task of the machine's thread.
     Outcome(Outcome),
     /// The keyspace that has just been loaded.
     Keyspace(Box<Image>),
@@ -21,6 +32,7 @@ pub(crate) enum Input {
 
 /// The caller of a write that has not been sent yet.
 pub(crate) trait Writer: Send {
+    /// Returns true if the caller has stopped waiting.
     fn is_gone(&self) -> bool;
     /// Takes the id of the entry, or `None` if it was not sent in time.
     fn finish(self: Box<Self>, id: Option<MessageId>);
@@ -29,7 +41,9 @@ pub(crate) trait Writer: Send {
 /// A read that waits for its index. Dropping it tells the caller that there is no quorum.
 pub(crate) type Reader = Box<dyn FnOnce(u64) + Send>;
 
+/// The callers that wait for the member, and the way to the machine's thread. Dropping it ends that thread.
 pub(crate) struct Link {
+    /// The snapshots on the disk.
     pub(crate) states: States,
     /// Gives the thread a task, or `None` once the member has left.
     sink: Box<dyn Fn(Option<Task>) + Send + Sync>,
@@ -43,6 +57,7 @@ impl Link {
         Self { states, sink: Box::new(sink), last_request: 0, writers: BTreeMap::new(), readers: BTreeMap::new() }
     }
 
+    /// Passes an input on to the member, and keeps its caller, if it has one.
     pub(crate) fn handle(&mut self, input: Input, member: &mut Member, now: Now) {
         self.last_request += 1;
         match input {
@@ -70,18 +85,21 @@ impl Link {
         }
     }
 
+    /// Takes the id under which a write was sent, or `None` if it was not sent in time.
     pub(crate) fn finish_write(&mut self, request: u64, id: Option<MessageId>) {
         if let Some(writer) = self.writers.remove(&request) {
             writer.finish(id);
         }
     }
 
+    /// Takes the index that a read must wait for, or `None` if no quorum has answered.
     pub(crate) fn finish_read(&mut self, request: u64, index: Option<u64>) {
         if let Some((reader, index)) = self.readers.remove(&request).zip(index) {
             reader(index);
         }
     }
 
+    /// Gives a task to the machine's thread.
     pub(crate) fn run(&self, task: Task) {
         (self.sink)(Some(task));
     }

@@ -1,4 +1,11 @@
 //! Replicated state: a program's state machine, which every member feeds the same entries in the same order.
+//!
+//! Suppose that the state is a counter. Host a submits "add 1", which becomes an entry of the log. Once that is
+//! confirmed, each member applies it to its own copy, and a's caller gets the new value. Now and then each saves a
+//! snapshot, so that a restart need not replay the whole log.
+//!
+//! This file has the API. The member decides what to apply and when to save. `worker` is the thread that does it,
+//! `link` connects that to the member's event loop, and `waiting` keeps the callers until the state has got far enough.
 
 mod builtin;
 mod link;
@@ -32,8 +39,9 @@ pub trait StateMachine: Send + 'static {
     /// What an entry gives the caller that submitted it.
     type Output: Send;
 
-    /// Applies the next entry. The result must depend on nothing but the state and the entry: no clock, no random number
-    /// and no order of a hash map. An entry that makes no sense must not panic, because every member gets it at each start.
+    /// Applies the next entry. The result must depend on nothing but the state and the entry: no clock, no random
+    /// number and no order of a hash map. An entry that makes no sense must not panic, because every member gets it at
+    /// each start.
     fn apply(&mut self, entry: &Entry) -> Self::Output;
 
     /// Writes the whole state. No entry is applied meanwhile.
@@ -43,7 +51,8 @@ pub trait StateMachine: Send + 'static {
     /// The state cannot be written. The member keeps its log, and tries again later.
     fn save(&self, to: &mut dyn Write) -> io::Result<()>;
 
-    /// Replaces the whole state with one that [`save`](Self::save) wrote, here or at another member. The bytes are intact.
+    /// Replaces the whole state with one that [`save`](Self::save) wrote, here or at another member. The bytes are
+    /// intact.
     ///
     /// # Errors
     ///
@@ -54,8 +63,11 @@ pub trait StateMachine: Send + 'static {
 /// The handle of a running [`StateMachine`]. It works while a [`Node`](crate::Node) of its member exists.
 #[derive(Debug)]
 pub struct Replicated<M: StateMachine> {
+    /// Takes writes and reads to the member.
     driver: Sender<Input>,
+    /// Takes reads to the machine's thread.
     inbox: mpsc::Sender<Work<M>>,
+    /// Tells that thread who waits for the output of an entry.
     expected: mpsc::Sender<Expected<M>>,
 }
 
@@ -110,6 +122,7 @@ impl<M: StateMachine> Replicated<M> {
         let writer = Box::new(Unsent::<M> { reply: Some(reply), expected: self.expected.clone() });
         // If the member has left, dropping the writer answers.
         drop(self.driver.send(Input::Write(kind, bytes, writer)).await);
+        // A write that was never sent gets its answer from `Unsent`. So if the channel just closes, it was sent.
         output.await.unwrap_or(Err(SubmitError::Unknown(Unavailable::Stopped)))
     }
 
@@ -127,6 +140,7 @@ impl<M: StateMachine> Replicated<M> {
         let inbox = self.inbox.clone();
         let reader = Box::new(move |index| send(&inbox, index, query));
         self.driver.send(Input::Read(reader)).await.map_err(|_| Unavailable::Stopped)?;
+        // The driver drops a read for which no quorum has answered.
         answer.await.unwrap_or(Err(Unavailable::NoQuorum))
     }
 
@@ -146,13 +160,14 @@ impl<M: StateMachine> Replicated<M> {
     }
 }
 
+/// Gives the machine's thread a read to answer once the state has reached `index`. It fails if the thread has ended.
 fn send<M: StateMachine>(inbox: &mpsc::Sender<Work<M>>, index: u64, query: Query<M>) {
     if let Err(mpsc::SendError(Work::Read(_, query))) = inbox.send(Work::Read(index, query)) {
         query.fail(Unavailable::Stopped);
     }
 }
 
-/// A write that waits in the driver.
+/// A write that waits in the driver. If it is dropped there, its caller learns that it is safe to submit it again.
 struct Unsent<M: StateMachine> {
     reply: Option<waiting::Reply<M>>,
     expected: mpsc::Sender<Expected<M>>,

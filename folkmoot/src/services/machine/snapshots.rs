@@ -1,4 +1,11 @@
-//! The transfer of a snapshot's bytes, to and from another member.
+//! Transfers the bytes of a state machine's snapshot, to and from another member.
+//!
+//! Suppose that host c returns after the others have deleted the log that it has missed. It can only catch up by
+//! loading host a's snapshot. That may be large, so c asks for it piece by piece in [`download`], and a answers from
+//! [`Served`].
+//!
+//! Host a may save a newer snapshot meanwhile. It then keeps the earlier file open for as long as c asks for it, or the
+//! transfer would break off.
 
 use std::io::{self, Write as _};
 use std::sync::Arc;
@@ -28,6 +35,7 @@ pub(super) struct Served {
 }
 
 impl Served {
+    /// Makes a snapshot the latest, and returns its description. The one before stays if a peer is fetching it.
     pub(super) fn replace(&mut self, state: StateFile) -> Snapshot {
         let snapshot = Snapshot { position: state.position(), size: state.size() };
         let is_asked_for = |before: &StateFile| self.asked.is_some_and(|(position, _)| position == before.position());
@@ -35,6 +43,7 @@ impl Served {
         snapshot
     }
 
+    /// Returns the piece that an encoded request asks for, or `None` if this member does not have that snapshot.
     pub(super) fn piece(&mut self, request: &[u8], now: Instant) -> Option<Vec<u8>> {
         let Ok(Request::Piece(position, offset)) = overlay::decode(request) else { return None };
         let state = self.latest.iter_mut().chain(&mut self.replaced).find(|state| state.position() == position)?;
@@ -66,6 +75,7 @@ pub(super) async fn download(
     };
     let chunks = offer.size.div_ceil(CHUNK_BYTES as u64) as usize;
     for chunk in 0..chunks {
+        // A peer answers with nothing if it does not have the snapshot any more.
         let piece = pipeline.next(chunk..chunks, ask).await.filter(|piece| !piece.is_empty());
         draft.write_all(&piece.ok_or_else(|| io::Error::other("its transfer broke off"))?)?;
     }

@@ -1,4 +1,8 @@
-//! The callers that wait for a state machine to reach an entry or an index.
+//! Keeps the callers that wait for a state machine to reach an entry or an index.
+//!
+//! A member's state follows the log with a delay. If Ana has submitted an entry, her output exists only once this
+//! member has applied it. If Ben reads, and the group had confirmed index 40 when he asked, he must not get the state
+//! at index 38. So both wait here, on the machine's thread, and get an error if the state does not get there in time.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -12,6 +16,7 @@ use super::{StateMachine, SubmitError, Unavailable};
 /// The longest wait for the output of an entry that was sent, or for the index of a read.
 const APPLY_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// The channel for the output of an entry.
 pub(super) type Reply<M> = oneshot::Sender<Result<<M as StateMachine>::Output, SubmitError>>;
 
 /// A read, which gets the state with its index, or an error.
@@ -20,6 +25,7 @@ pub(super) struct Query<M>(Box<Answering<M>>);
 type Answering<M> = dyn FnOnce(Result<(&M, u64), Unavailable>) + Send;
 
 impl<M> Query<M> {
+    /// Wraps a function of the state and its index, and returns the channel for its result.
     pub(super) fn new<T: Send + 'static>(
         query: impl FnOnce(&M, u64) -> T + Send + 'static,
     ) -> (Self, oneshot::Receiver<Result<T, Unavailable>>) {
@@ -39,9 +45,11 @@ impl<M> Query<M> {
     }
 }
 
+/// The callers that wait, each with its deadline.
 pub(super) struct Waiting<M: StateMachine> {
     /// Ids grow with time, so the first write is the oldest.
     writes: BTreeMap<MessageId, (Instant, Reply<M>)>,
+    /// Each read has the index that it waits for. They are answered in their order.
     reads: VecDeque<(Instant, u64, Query<M>)>,
 }
 
@@ -50,15 +58,17 @@ impl<M: StateMachine> Waiting<M> {
         Self { writes: BTreeMap::new(), reads: VecDeque::new() }
     }
 
+    /// Adds the caller of an entry that was sent.
     pub(super) fn expect(&mut self, id: MessageId, reply: Reply<M>, now: Instant) {
         self.writes.insert(id, (now + APPLY_TIMEOUT, reply));
     }
 
+    /// Gives an entry's output to its caller, if that waits at this member.
     pub(super) fn handle_applied(&mut self, id: MessageId, output: M::Output) {
         self.writes.remove(&id).map(|(_, reply)| reply.send(Ok(output)));
     }
 
-    /// Answers a read at once if the state has `reached` its index.
+    /// Answers a read at once if the state has `reached` its index, and otherwise keeps it.
     pub(super) fn read(&mut self, index: u64, query: Query<M>, (state, reached): (&M, u64), now: Instant) {
         if index <= reached {
             (query.0)(Ok((state, reached)))
@@ -75,6 +85,7 @@ impl<M: StateMachine> Waiting<M> {
             let answer = if index <= reached { Ok((state, reached)) } else { Err(Unavailable::Behind) };
             self.reads.pop_front().into_iter().for_each(|(.., query)| (query.0)(answer));
         }
+        // An entry that was sent may still be applied later, so its outcome is unknown.
         while let Some(first) = self.writes.first_entry().filter(|first| first.get().0 <= now) {
             let _ = first.remove().1.send(Err(SubmitError::Unknown(Unavailable::Behind)));
         }

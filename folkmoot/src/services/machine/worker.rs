@@ -1,4 +1,11 @@
-//! The thread of a state machine. It does the member's tasks, answers reads and serves pieces of snapshots.
+//! The thread that owns a program's state machine.
+//!
+//! The machine is the program's code, which may block or panic. On the member's event loop, a slow `save` would stop
+//! the heartbeats and cost the member its lead. So the member only decides, and sends this thread a `Task`, such as
+//! "apply these entries". The thread does it, and sends back an `Outcome`, such as "the state has reached index 40".
+//!
+//! Everything else that needs the state or its snapshots comes through the same queue of [`Work`], so the state needs
+//! no lock: the program's reads, and peers' requests for pieces of a snapshot.
 
 use std::any::Any;
 use std::io;
@@ -33,30 +40,37 @@ const TICK: Duration = Duration::from_millis(250);
 /// own, so that they do not wake the thread.
 pub(super) type Expected<M> = (MessageId, Reply<M>);
 
+/// An input of the thread.
 pub(super) enum Work<M: StateMachine> {
     /// A task, or `None` once the member has left.
     Task(Option<Task>),
     /// A read that may run once the state has reached this index.
     Read(u64, Query<M>),
+    /// A peer's request for a piece of a snapshot.
     Asked(Asked),
+    /// The end of the download of a peer's snapshot.
     Downloaded(io::Result<StateFile>),
 }
 
 /// What the driver and the member get from a state machine that has started.
 pub(crate) struct Started {
     pub(crate) link: Link,
+    /// The snapshot that was loaded, or the default if there was none.
     pub(crate) snapshot: Snapshot,
+    /// Its content, if the machine is the built-in one of `--locks`.
     pub(crate) keyspace: Option<Image>,
 }
 
 struct Worker<M: StateMachine> {
     machine: M,
+    /// How far in the log the machine's state reaches.
     progress: Progress,
     /// The state before the first entry, to which a takeover may lead back.
     initial: Vec<u8>,
     states: States,
     served: Served,
     waiting: Waiting<M>,
+    /// True while the state waits for a snapshot that replaces deleted entries. Local reads then fail.
     refuses_reads: bool,
     exchange: Arc<Exchange>,
     inbox: mpsc::Sender<Work<M>>,
@@ -91,6 +105,8 @@ pub(crate) fn start<M: StateMachine>(
     Ok((replicated, Started { link, snapshot, keyspace }))
 }
 
+/// Passes peers' requests for pieces to the thread. Each first waits for room on its link, so that a snapshot leaves
+/// room for the chat.
 async fn forward_requests<M: StateMachine>(exchange: Arc<Exchange>, inbox: mpsc::Sender<Work<M>>) {
     let requests = exchange.requests(TAG_STATE_REQUEST);
     while let Ok(asked) = requests.recv().await {
@@ -126,6 +142,7 @@ impl<M: StateMachine> Worker<M> {
         let _ = block_on(driver.send(Input::Outcome(Outcome::Stopped(reason))));
     }
 
+    /// Handles work until the member has left. An error means that a snapshot could not be loaded.
     fn serve(
         &mut self,
         work: &mpsc::Receiver<Work<M>>,
@@ -135,12 +152,14 @@ impl<M: StateMachine> Worker<M> {
         loop {
             let next = work.recv_timeout(TICK);
             let now = Instant::now();
+            // The callers are taken before the work, which may apply their entries.
             callers.try_iter().for_each(|(id, reply)| self.waiting.expect(id, reply, now));
             let outcome = match next {
                 Ok(Work::Task(None)) | Err(RecvTimeoutError::Disconnected) => return Ok(()),
                 Ok(work) => self.handle(work, now),
                 Err(RecvTimeoutError::Timeout) => Ok(None),
             };
+            // The keyspace of `--locks` lives in the member, which gets it before it hears that it is loaded.
             if let Ok(Some(Outcome::Loaded(_))) = outcome
                 && let Some(image) = builtin::swap(&mut self.machine, &mut self.progress, Image::default())
             {
@@ -194,6 +213,7 @@ impl<M: StateMachine> Worker<M> {
             Work::Task(Some(Task::RefuseReads(refuses))) => self.refuses_reads = refuses,
             Work::Task(Some(Task::Stage(image))) => _ = builtin::swap(machine, progress, *image),
             Work::Task(_) => {}
+            // Index 0 is that of a local read. Any other waits for its index, and so cannot see an outdated state.
             Work::Read(0, query) if self.refuses_reads => query.fail(Unavailable::Behind),
             Work::Read(index, query) => waiting.read(index, query, (machine, progress.position().index()), now),
             Work::Asked(asked) => self.exchange.answer(&asked, &served.piece(&asked.content, now).unwrap_or_default()),

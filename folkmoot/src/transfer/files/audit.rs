@@ -1,4 +1,9 @@
-//! Checks the copies that the member has chosen or that have failed a reader, and replaces the rotten ones.
+//! The task that checks this member's copies of files, and replaces the damaged ones.
+//!
+//! A rotten copy would still count as one of a file's three, so a file could lose them all unnoticed. The member
+//! therefore names copies to check now and then, and so does any reader that gets a wrong chunk. If host a's copy of a
+//! runbook does not match its hash, it stops counting, and a fetches it again from another member. While nobody in
+//! reach has it, a keeps asking.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -39,6 +44,7 @@ pub(super) async fn run(files: &Arc<Files>) {
     }
 }
 
+/// Fetches each damaged file that some member in reach holds.
 async fn replace_damaged(files: &Arc<Files>) {
     for damaged in files.blobs.damaged().chunks(FILES_AT_ONCE) {
         let answers: Vec<_> = survey(&files.exchange, damaged.to_vec()).collect().await;

@@ -1,4 +1,7 @@
-//! The questions by which a download finds its sources and gets its bytes.
+//! Asks other members about files: who holds one, and what its bytes are.
+//!
+//! No list says where a file's copies are. So before host a fetches a file, it asks everybody in reach with [`survey`],
+//! and then gets the chunks from one holder with [`ask`].
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,6 +17,7 @@ use crate::transfer::exchange::Exchange;
 /// The longest wait for an answer. A member that dies or hangs is noticed far sooner, so this is for a hung disk.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(20);
 
+/// Sends one request. Resolves to the encoded answer, or to `None` if that is lost or late.
 pub(super) fn ask(
     exchange: &Arc<Exchange>,
     peer: PeerId,
@@ -23,7 +27,8 @@ pub(super) fn ask(
     exchange.ask(peer, (TAG_FILE_REQUEST, &content), ANSWER_TIMEOUT)
 }
 
-/// Asks everybody which of some files they hold. The answers come in the order of their arrival.
+/// Asks everybody in reach which of some files they hold. The answers come in the order of their arrival, and a member
+/// that gives none is left out.
 pub(super) fn survey(exchange: &Arc<Exchange>, files: Vec<FileId>) -> impl Stream<Item = (PeerId, Holdings)> + use<> {
     let request = Request::Holdings(files);
     let of = |peer| {

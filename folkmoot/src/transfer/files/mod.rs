@@ -1,7 +1,15 @@
-//! The files of a member: storing, serving and fetching them. [`member::Member`] decides where copies go.
+//! Stores, serves and fetches the files that people share in the chat. [`member::Member`] decides where copies go.
 //!
-//! Each transfer has a thread of its own, because it hashes and waits for a disk. The member's timers and links never wait
-//! for one.
+//! Files are too large for the log, so a message carries only a file's id, which follows from its content. When Ana
+//! sends a photo, [`Files::import`] puts it into her member's *blob store*, and two other members copy it. When Ben
+//! opens it, [`Files::fetch`] reads it from his own store or from any holder, and verifies each chunk against the
+//! file's *manifest*, the list of its hashes.
+//!
+//! Each transfer has a thread of its own, because it hashes and waits for a disk. The member's timers and links never
+//! wait for one.
+//!
+//! `blobs` is the store, `pull` reads a file from wherever it is, `serve` answers other members, `copying` takes
+//! copies, and `audit` replaces damaged ones.
 
 mod audit;
 mod blobs;
@@ -44,12 +52,15 @@ const MAX_TRANSFERS: usize = 8;
 /// The most chunks that wait for the reader of a [`Download`].
 const READ_AHEAD: usize = 4;
 
+/// The files of one member, and the transfers under way.
 #[derive(Debug)]
 pub(crate) struct Files {
     blobs: Arc<BlobStore>,
     exchange: Arc<Exchange>,
-    /// Separate limits, so that slow downloads cannot block replication.
+    /// The turns of the transfers that read a file. They are apart from `writes`, so that slow downloads cannot block
+    /// replication.
     reads: Turns,
+    /// The turns of the transfers into the blob store.
     writes: Turns,
     copies: Copies,
     /// The files that this member was asked to copy, but had no room for.
@@ -64,6 +75,7 @@ pub struct Download {
 }
 
 impl Files {
+    /// Starts the tasks that answer other members and audit the copies.
     pub(crate) fn start(blobs: BlobStore, exchange: Arc<Exchange>) -> Arc<Self> {
         let files = Arc::new(Self {
             blobs: Arc::new(blobs),
@@ -208,6 +220,7 @@ impl Files {
             let mut start = None;
             loop {
                 let chunk = blobs::read_chunk(&mut source).map_err(FileError::Source)?;
+                // A source that is longer than announced ends the loop too, and is refused below.
                 if chunk.is_empty() || manifest.size() > size {
                     break;
                 }
@@ -219,6 +232,7 @@ impl Files {
             if manifest.size() != size {
                 return Err(FileError::Source(io::Error::other("its size changed while it was read")));
             }
+            // The same file may be here as an extra copy, which could be given up for room.
             files.blobs.pin(manifest.id());
             incoming.finish(&manifest)?;
             Ok(stored(Attachment::new(&manifest, name, &start.unwrap_or_default())))
@@ -258,6 +272,7 @@ impl Files {
         });
         match size.await {
             Ok(size) => Ok(Download { size, chunks: Box::pin(chunks) }),
+            // The transfer has ended before it knew the size, so its error is the first item in the channel.
             Err(_) => Err(chunks.recv().await.ok().and_then(Result::err).unwrap_or(FileError::Unavailable(id))),
         }
     }
@@ -285,12 +300,14 @@ impl Files {
                 part.write_all(&chunk).map_err(failed)?;
                 progress(pull.done(), size);
             }
+            // Another file may have appeared at the path during the transfer, and must not be replaced.
             is_saved(&path, &pull.manifest)?;
             finish_saving(&part, &partial, &path).map(|()| size).map_err(failed)
         };
         self.transfer(&self.reads, move |files| runtime::block_on(save(files))).await
     }
 
+    /// Frees a file's room at once, and deletes it from the disk on another thread.
     fn delete(&self, id: FileId, has_expired: bool) {
         self.refused().remove(&id);
         if self.blobs.remove(id, has_expired) {
@@ -354,8 +371,8 @@ pub fn finish_saving(part: &File, partial: &Path, path: &Path) -> io::Result<()>
     }
 }
 
-/// Returns true if a path has the wanted file, and false if it has nothing that would be lost. `is_wanted` gets the size
-/// of the regular file there.
+/// Returns true if a path has the wanted file, and false if it has nothing that would be lost. `is_wanted` gets the
+/// size of the regular file there.
 pub fn check_destination(path: &Path, is_wanted: impl Fn(u64) -> bool) -> Result<bool, FileError> {
     let Ok(metadata) = path.symlink_metadata() else { return Ok(false) };
     match metadata.len() {
@@ -366,6 +383,7 @@ pub fn check_destination(path: &Path, is_wanted: impl Fn(u64) -> bool) -> Result
     }
 }
 
+/// Returns true if a path has exactly this file already. Fails if it has something else that would be lost.
 fn is_saved(path: &Path, manifest: &Manifest) -> Result<bool, FileError> {
     let verified = || File::open(path).and_then(|mut file| blobs::verified(&mut file, manifest)).ok();
     check_destination(path, |size| size == manifest.size() && verified() == Some(manifest.chunks()))

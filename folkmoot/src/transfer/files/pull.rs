@@ -1,4 +1,10 @@
-//! The chunks of a file, verified and in order, from this member's blob store or from whoever answers first.
+//! Reads the chunks of a file, verified and in order, from wherever it can be had.
+//!
+//! The source is this member's own store if that has the file, and otherwise the first holder to answer. Each chunk is
+//! checked against the file's *manifest*, the list of its hashes, so any source can continue where another has stopped.
+//!
+//! Suppose that host a reads from b, which dies after chunk 7. Host a asks everybody again, and gets chunk 8 from c. It
+//! may return to a holder that was only out of reach, but never to one that has answered wrongly.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -35,6 +41,7 @@ pub(super) struct Pull<'a> {
     pipeline: Pipeline,
 }
 
+/// The present source of a file, and what is known about the others.
 struct Sources<'a> {
     id: FileId,
     /// The blob store, until it turns out to lack an intact copy.
@@ -43,10 +50,12 @@ struct Sources<'a> {
     holder: Option<PeerId>,
     /// The members that sent something else than they were asked for.
     distrusted: BTreeSet<PeerId>,
+    /// The searches for a holder since the last good chunk.
     searches: u32,
 }
 
 impl<'a> Pull<'a> {
+    /// Gets the manifest of a file. Fails if no member in reach has it.
     pub(super) async fn begin(
         id: FileId,
         blobs: &'a BlobStore,
@@ -58,7 +67,8 @@ impl<'a> Pull<'a> {
         let mut sources = Sources { id, blobs, exchange, holder: None, distrusted: BTreeSet::new(), searches: 0 };
         let manifest = match own {
             Some(manifest) => manifest,
-            // An expired file is usually gone everywhere, and a backup may ask for thousands of them.
+            // An expired file is usually gone everywhere, and a backup may ask for thousands of them. So it gets one
+            // search, without the usual repeats.
             None if has_expired && sources.search().await.is_none() => return Err(FileError::Expired(id)),
             None => sources.manifest().await?,
         };
@@ -75,6 +85,7 @@ impl<'a> Pull<'a> {
         self.manifest.offset(self.next)
     }
 
+    /// Returns the next chunk, or `None` after the last. Fails if no source is left.
     pub(super) async fn next(&mut self) -> Result<Option<Bytes>, FileError> {
         while self.next < self.manifest.chunks() {
             let chunk = match self.sources.blobs {
@@ -116,6 +127,7 @@ impl Sources<'_> {
         }
     }
 
+    /// Returns the present holder, or searches for one.
     async fn holder(&mut self) -> Result<PeerId, FileError> {
         while self.holder.is_none() && self.searches < MAX_SEARCHES {
             self.searches += 1;
@@ -127,6 +139,7 @@ impl Sources<'_> {
         self.holder.ok_or(FileError::Unavailable(self.id))
     }
 
+    /// Returns the first trusted member to answer that it holds the file.
     async fn search(&self) -> Option<PeerId> {
         let holds = |(peer, holdings): &(PeerId, chat::file::Holdings)| {
             std::future::ready(holdings.files.contains(&self.id) && !self.distrusted.contains(peer))

@@ -1,4 +1,8 @@
-//! The answers to other members' questions about files.
+//! Answers other members' questions about files.
+//!
+//! When host a fetches a file, it asks who holds it, and then asks one holder for its manifest (the list of its hashes)
+//! and for each chunk. A member may also be asked to keep a copy. The answers read the disk, so they run on a thread of
+//! their own. An empty answer means that this member cannot help.
 
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -39,7 +43,7 @@ pub(super) async fn serve(files: Arc<Files>) {
 
 struct Server {
     files: Arc<Files>,
-    /// That of the file last served, so that it is not read again for each chunk.
+    /// The manifest of the file last served, so that it is not read again for each chunk.
     manifest: Mutex<Option<(FileId, Manifest)>>,
 }
 
@@ -56,6 +60,7 @@ impl Server {
                 overlay::encode(&files).ok().map(Bytes::from)
             }
             Ok(Request::Manifest(id)) => blobs.manifest(id).map(|manifest| manifest.encode().into()),
+            // A chunk waits for room on the link, which the chat needs too. If none comes, the asker times out.
             Ok(Request::Chunk(..)) if !exchange.has_room_for(asked.from).await => return,
             Ok(Request::Chunk(id, index)) => self.verified_chunk(id, index as usize),
             Ok(Request::Keep(id, size)) => overlay::encode(&self.keep(id, size).await).ok().map(Bytes::from),
@@ -64,6 +69,7 @@ impl Server {
         exchange.answer(&asked, &answer.unwrap_or_default());
     }
 
+    /// Returns a chunk if it is intact. Otherwise the copy is queued for an audit, which replaces it.
     fn verified_chunk(&self, id: FileId, index: usize) -> Option<Bytes> {
         let blobs = &self.files.blobs;
         let mut cached = self.manifest.lock().unwrap_or_else(PoisonError::into_inner);
@@ -78,7 +84,10 @@ impl Server {
         chunk
     }
 
+    /// Starts a copy or looks at the one under way, and says how far it has got. The asker repeats its question until
+    /// the copy has ended.
     async fn keep(&self, id: FileId, size: u64) -> Copying {
+        // The group counts on this copy from now on, so it must not be given up as an extra one.
         self.files.blobs.pin(id);
         if self.files.blobs.has(id) {
             return Copying::Stored;

@@ -1,4 +1,8 @@
-//! Telling whether a copy on the disk still matches its id.
+//! Tells whether a copy of a file on the disk is still intact.
+//!
+//! Beside each copy lies its *manifest*, which has its size and the hash of each chunk, and from which its id follows.
+//! So the check reads the copy, builds the manifest again, and compares the id. If one byte of the content has flipped,
+//! the id differs, and the copy is damaged. If only the stored manifest has rotted, the id still fits.
 
 use std::fs::{self, File};
 use std::io::{self, Read as _, Write as _};
@@ -22,6 +26,7 @@ pub(super) fn is_damaged(path: &Path, id: FileId) -> bool {
     false
 }
 
+/// Builds the manifest of a file's content. It stops reading just beyond the greatest size that a file may have.
 fn manifest_of(file: File) -> io::Result<Manifest> {
     let mut content = file.take(MAX_FILE_BYTES + 1);
     let mut manifest = Manifest::default();
@@ -34,6 +39,7 @@ fn manifest_of(file: File) -> io::Result<Manifest> {
     }
 }
 
+/// Writes a manifest, unless the disk has it already.
 fn mend(path: &Path, manifest: &[u8]) -> io::Result<()> {
     if fs::read(path).is_ok_and(|stored| stored == manifest) {
         return Ok(());

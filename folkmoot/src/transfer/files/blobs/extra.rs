@@ -1,4 +1,11 @@
-//! Extra copies, which use only spare room and give it back when any other file needs it.
+//! Manages *extra* copies of files, which use only spare room, and give it back when any other file needs it.
+//!
+//! A file normally has three copies. But in a group of five laptops, the two that are open may have none between them.
+//! So each laptop also copies recent small files while it has room to spare.
+//!
+//! Suppose that Ana's quota is nearly used up by such copies, and she sends a file. The extra copies of the oldest
+//! files are deleted until it fits. Age goes by the time of a file's message, and not of its copy. A returning laptop
+//! fetches the latest file first, so it would otherwise drop the newest.
 
 use std::fs;
 use std::time::{Duration, SystemTime};
@@ -28,6 +35,7 @@ impl Mark {
         Self { bytes: charge(file.size), sent_at: sent_at.unwrap_or(SystemTime::UNIX_EPOCH) }
     }
 
+    /// Reads the mark from a file `ID.extra`. The caller fills in the bytes.
     pub(super) fn read(entry: &fs::DirEntry) -> Self {
         let sent_at = entry.metadata().and_then(|metadata| metadata.modified());
         Self { bytes: 0, sent_at: sent_at.unwrap_or(SystemTime::UNIX_EPOCH) }
@@ -35,8 +43,8 @@ impl Mark {
 }
 
 impl BlobStore {
-    /// Returns true if an extra copy fits, once those of older files have gone. They cannot displace it in turn, so no file
-    /// is fetched again and again.
+    /// Returns true if an extra copy fits, once those of older files have gone. They cannot displace it in turn, so no
+    /// file is fetched again and again.
     pub(crate) fn has_spare_room(&self, file: FileDescription) -> bool {
         let new = Mark::new(file);
         let state = self.state();
@@ -63,7 +71,7 @@ impl BlobStore {
         Ok(incoming)
     }
 
-    /// Makes a copy an ordinary one.
+    /// Makes a copy an ordinary one, which is not given up for room. The group counts on it from then on.
     pub(crate) fn pin(&self, id: FileId) {
         let was_extra = self.state().extra.remove(&id).is_some();
         if was_extra && let Some(mark) = self.path(id, ".extra") {
@@ -80,6 +88,7 @@ impl BlobStore {
     pub(super) fn make_room(&self) {
         self.evict(self.quota, |_| true);
         let state = &mut *self.state();
+        // If deleting was not enough, the extra copies that are still on their way in are given up too.
         if state.used > self.quota {
             for (_, is_wanted) in state.incoming.iter_mut().filter(|(id, _)| state.extra.contains_key(id)) {
                 *is_wanted = false;
@@ -87,7 +96,7 @@ impl BlobStore {
         }
     }
 
-    /// Deletes extra copies, those of the oldest files first, until at most `limit` bytes are used.
+    /// Deletes the extra copies that `may_go`, those of the oldest files first, until at most `limit` bytes are used.
     fn evict(&self, limit: u64, may_go: impl Fn(Mark) -> bool) {
         let mut state = self.state();
         if state.used <= limit {
@@ -119,6 +128,7 @@ impl State {
         self.extra.iter().filter(|(id, _)| takes_room(id)).map(|(_, mark)| mark.bytes).sum()
     }
 
+    /// Returns the extra copies that are complete.
     fn extra_copies(&self) -> impl Iterator<Item = (FileId, Mark)> {
         self.extra
             .iter()

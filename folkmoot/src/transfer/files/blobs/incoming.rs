@@ -1,4 +1,11 @@
-//! A file on its way into the blob store.
+//! Writes a file into the blob store, where it must appear whole or not at all.
+//!
+//! The chunks go to `ID.part`, or into memory at a member without a disk. [`Incoming::finish`] syncs the part, and only
+//! then gives it its final name, so a crash never leaves half a file that counts as a copy.
+//!
+//! Suppose that host a is copying a file from b, and b dies halfway. Dropping the [`Incoming`] returns the reserved
+//! room, but keeps the part, so the next attempt goes on after its last good chunk. A new upload has no id until all of
+//! it is read, so nothing could resume it, and its part is deleted.
 
 use std::fs::{self, File};
 use std::io::{self, Write as _};
@@ -18,10 +25,13 @@ pub(crate) struct Incoming<'a> {
     /// The id of a copy, or a random one for a new file.
     name: FileId,
     is_copy: bool,
+    /// The bytes of the quota that are reserved for it.
     reserved: u64,
     /// The part of that which is not on the disk yet.
     unwritten: u64,
+    /// The unfinished file, if the member has a disk.
     part: Option<File>,
+    /// The content so far, if it has none.
     chunks: Vec<Bytes>,
 }
 
@@ -43,9 +53,10 @@ impl<'a> Incoming<'a> {
         Ok(chunks)
     }
 
+    /// Appends the next chunk.
     pub(crate) fn push(&mut self, chunk: &[u8]) -> Result<(), FileError> {
         let Some(mut part) = self.part.as_ref() else {
-            // A chunk from a peer is a slice of a larger buffer.
+            // A chunk from a peer is a slice of a larger buffer, which a reference would keep in memory.
             self.chunks.push(Bytes::copy_from_slice(chunk));
             return Ok(());
         };
@@ -61,6 +72,7 @@ impl<'a> Incoming<'a> {
     /// Puts the file in the blob store. On a disk it then survives a loss of power.
     pub(crate) fn finish(mut self, manifest: &Manifest) -> Result<(), FileError> {
         let id = manifest.id();
+        // An earlier copy of the same file may be waiting for its deletion, which must not hit this one.
         let _no_deletion = self.blobs.deleting.read().unwrap_or_else(PoisonError::into_inner);
         let content = match &self.part {
             Some(part) => self
@@ -70,6 +82,7 @@ impl<'a> Incoming<'a> {
             None => Content::InMemory(Arc::new((manifest.clone(), std::mem::take(&mut self.chunks)))),
         };
         let mut state = self.blobs.state();
+        // The file was withdrawn on its way in. The drop of `self` deletes what has just been published.
         if state.incoming.get(&self.name) == Some(&false) {
             return Err(FileError::Retracted(id));
         }
@@ -88,6 +101,7 @@ impl<'a> Incoming<'a> {
         self.blobs.state().unwritten -= bytes;
     }
 
+    /// Syncs the manifest and the content, and then gives the content its final name.
     fn publish(&self, part: &File, manifest: &Manifest) -> io::Result<()> {
         let path = |id, suffix| self.blobs.path(id, suffix).ok_or(io::ErrorKind::NotFound);
         let id = manifest.id();
@@ -118,6 +132,7 @@ impl Drop for Incoming<'_> {
         let mut state = self.blobs.state();
         state.used -= self.reserved;
         state.unwritten -= self.unwritten;
+        // A file that was withdrawn meanwhile leaves nothing behind. Any other copy may leave a part to resume.
         if state.incoming.remove(&self.name) == Some(false) && !state.held.contains_key(&self.name) {
             state.doomed.insert(self.name);
             drop(state);

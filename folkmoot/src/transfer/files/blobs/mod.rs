@@ -1,8 +1,19 @@
 //! The files that this member holds: in `files/` of its data directory, or else in memory. Most calls here block.
 //!
-//! On disk a file is `ID` with its content and `ID.manifest`. A copy under way is `ID.part`, and the empty `ID.expired`
-//! marks a file that this member does not take again. `ID.damaged` is a rotten copy that awaits its replacement, and the
-//! empty `ID.extra` marks an [extra] copy. No other name is ever used, so nothing that a peer sends becomes a path.
+//! A file never changes, and its id follows from its content. Its *manifest* has the hash of each chunk, so a reader
+//! can verify the chunks one by one. The store keeps all files within a quota, and reserves the room before the first
+//! byte comes. Otherwise two uploads that each fit could exceed it together.
+//!
+//! On disk, these names belong to a file. No other is ever used, so nothing that a peer sends becomes a path.
+//!
+//! - `ID` has the content, and `ID.manifest` the manifest.
+//! - `ID.part` is a copy under way.
+//! - `ID.damaged` is a rotten copy that awaits its replacement.
+//! - The empty `ID.expired` marks a file that this member does not take again.
+//! - The empty `ID.extra` marks an [extra] copy, which gives way to any other file.
+//!
+//! When Ana retracts a file, the member's event loop removes it, and must not wait for the disk. So
+//! [`BlobStore::remove`] only takes it out of the books, and another thread calls [`BlobStore::delete_doomed`].
 
 mod damage;
 mod extra;
@@ -36,6 +47,7 @@ const DISK_RESERVE: u64 = 32 * 1024 * 1024;
 /// The most copies that wait to be audited. Further ones wait for the next pass.
 const MAX_AUDITS: usize = 64;
 
+/// The files of one member, shared by the threads that read and write them.
 #[derive(Debug)]
 pub(crate) struct BlobStore {
     directory: Option<PathBuf>,
@@ -45,17 +57,18 @@ pub(crate) struct BlobStore {
     state: Mutex<State>,
     /// Keeps the deletion of a file apart from the arrival of the same file.
     deleting: RwLock<()>,
+    /// The queue of the copies that are to be checked for damage.
     audits: (Sender<FileId>, Receiver<FileId>),
 }
 
 #[derive(Debug, Default)]
 struct State {
     held: BTreeMap<FileId, Held>,
-    /// The bytes of those, and of the files on their way in.
+    /// The bytes that count against the quota: those of the held files, and of the files on their way in.
     used: u64,
     /// The bytes that files on their way in have yet to write, and that the disk therefore still reports as free.
     unwritten: u64,
-    /// Those on their way in, each with false if it has been withdrawn meanwhile.
+    /// The files on their way in, each with false if it has been withdrawn meanwhile.
     incoming: BTreeMap<FileId, bool>,
     /// The copies that may have been left unfinished.
     parts: BTreeSet<FileId>,
@@ -71,16 +84,19 @@ struct State {
 #[derive(Clone, Debug)]
 struct Held {
     content: Content,
+    /// When this member got its copy, from which `--file-expiry` counts.
     since: SystemTime,
 }
 
 #[derive(Clone, Debug)]
 enum Content {
+    /// The file has this many bytes.
     OnDisk(u64),
     InMemory(Arc<(Manifest, Vec<Bytes>)>),
 }
 
 impl BlobStore {
+    /// Lists the files in a data directory, if there is one. Without a `quota`, the default applies.
     pub(crate) fn open(data_dir: Option<&Path>, quota: Option<u64>) -> Self {
         let directory = data_dir.map(|path| path.join("files"));
         let mut state = State::default();
@@ -97,6 +113,7 @@ impl BlobStore {
                 _ => {}
             }
         }
+        // A crash may have left a damaged copy beside its replacement.
         state.damaged.retain(|id| !state.held.contains_key(id));
         for (id, mark) in &mut state.extra {
             mark.bytes = state.held.get(id).map_or(0, |held| charge(held.size()));
@@ -137,6 +154,7 @@ impl BlobStore {
         self.state().held.iter().map(|(id, held)| (*id, held.size())).collect()
     }
 
+    /// Returns the manifest of a held file. If that cannot be read, the copy is queued for an audit, which repairs it.
     pub(super) fn manifest(&self, id: FileId) -> Option<Manifest> {
         match self.held(id)? {
             Content::InMemory(file) => Some(file.0.clone()),
@@ -179,13 +197,15 @@ impl BlobStore {
         self.audits.1.recv().await.expect("the blob store holds the sender too")
     }
 
-    /// Reads a whole copy. A damaged one stops counting, but stays on the disk because it may be the last.
+    /// Reads a whole copy, and returns true if it is damaged. It then stops counting, but stays on the disk because it
+    /// may be the last.
     pub(super) fn set_aside_if_damaged(&self, id: FileId) -> bool {
         let _alone = self.deleting.write().unwrap_or_else(PoisonError::into_inner);
         let Some(path) = self.path(id, "").filter(|path| self.has(id) && damage::is_damaged(path, id)) else {
             return false;
         };
         let aside = path.with_extension("damaged");
+        // If the copy is gone, an empty file takes its place, so that a restart still knows that it must be replaced.
         let _ = fs::rename(path, &aside).or_else(|_| open_private(&aside).map(drop));
         let mut state = self.state();
         let Some(held) = state.held.remove(&id) else { return false };
@@ -201,7 +221,8 @@ impl BlobStore {
             return Err(FileError::Source(io::Error::other("it is being copied here already")));
         }
         if let Some(directory) = &self.directory {
-            // Not recursively: a data directory that was deleted must not come back as an empty one.
+            // Its parents are not created, because a data directory that was deleted must not come back as an empty
+            // one.
             let _ = store::platform::create_private_directory(directory);
             self.remove_abandoned();
             self.make_room();
@@ -209,6 +230,7 @@ impl BlobStore {
         Incoming::open(self, name, copy.is_some(), reserved)
     }
 
+    /// Checks that a file of this size would fit, without reserving the room.
     pub(super) fn check(&self, size: u64) -> Result<(), FileError> {
         self.check_room(size).map(drop)
     }
@@ -224,6 +246,7 @@ impl BlobStore {
         let is_marked = state.extra.remove(&id).is_some() || is_marked;
         let is_on_disk =
             self.has_disk() && (state.parts.remove(&id) | state.damaged.remove(&id) | held.is_some() | is_marked);
+        // If other files are doomed already, somebody is about to delete them, and takes this one along.
         is_on_disk && state.doomed.insert(id) && state.doomed.len() == 1
     }
 
@@ -247,6 +270,7 @@ impl BlobStore {
             } else {
                 fs::remove_file(path(".expired"))
             };
+            // The same file may be on its way in again, and then its part is in use.
             let part = (!self.state().incoming.contains_key(&id)).then_some(".part");
             ["", ".manifest", ".damaged", ".extra"]
                 .into_iter()
@@ -255,9 +279,12 @@ impl BlobStore {
         }
     }
 
+    /// Checks that a file fits, and returns the state still locked, so that the caller can reserve the room before
+    /// anybody else does.
     fn check_room(&self, wanted: u64) -> Result<MutexGuard<'_, State>, FileError> {
         let state = self.state();
         let quota = self.quota;
+        // Extra copies give way, so their room counts as free.
         let free = quota.saturating_sub(state.used.saturating_sub(state.extra_bytes()));
         match wanted {
             _ if wanted > MAX_FILE_BYTES => Err(FileError::TooLarge(wanted)),
@@ -288,7 +315,8 @@ impl BlobStore {
 }
 
 impl State {
-    /// Returns false if the name is taken, as when a peer asks for a copy that the audit is already replacing.
+    /// Reserves room under a name. Returns false if the name is taken, as when a peer asks for a copy that the audit is
+    /// already replacing.
     fn reserve(&mut self, name: FileId, bytes: u64) -> bool {
         if self.incoming.contains_key(&name) {
             return false;
@@ -316,6 +344,7 @@ impl Held {
     }
 }
 
+/// Opens or creates a file that only this user may use, and keeps its content.
 pub(super) fn open_private(path: &Path) -> io::Result<File> {
     store::platform::private_file().read(true).write(true).create(true).truncate(false).open(path)
 }
@@ -348,7 +377,7 @@ pub(super) fn verified(file: &mut File, manifest: &Manifest) -> io::Result<usize
     Ok(chunks)
 }
 
-/// Cuts a partial file after those chunks, and returns their number.
+/// Cuts a partial file after its last correct chunk, so that writing goes on there. Returns the number of chunks.
 pub(super) fn resume(part: &mut File, manifest: &Manifest) -> io::Result<usize> {
     let chunks = verified(part, manifest)?;
     part.set_len(manifest.offset(chunks))?;

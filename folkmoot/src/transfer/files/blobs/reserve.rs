@@ -1,4 +1,8 @@
-//! The disk space that files leave to the history.
+//! Keeps files from taking the last space on the disk, which the history needs.
+//!
+//! The quota of files may be larger than what the disk has left. If an upload filled the disk, the member could not
+//! write its log, and would count as a missing voter. So with 40 MiB free and a reserve of 32 MiB, a file of 10 MiB is
+//! refused.
 
 use std::io;
 
@@ -8,6 +12,7 @@ impl BlobStore {
     /// Fails if so many more bytes would leave the history too little room. Succeeds if the disk does not say.
     pub(super) fn check_reserve(&self, bytes: u64) -> Result<(), FileError> {
         let Some(directory) = &self.directory else { return Ok(()) };
+        // This asks about the data directory, because the folder of files may not exist yet.
         let free = (self.free_space)(&directory.with_file_name("."));
         if free.is_none_or(|free| free >= bytes.saturating_add(DISK_RESERVE)) {
             return Ok(());
