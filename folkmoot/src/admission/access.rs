@@ -1,4 +1,10 @@
-//! The control of who may join a group: secrets, invitations and allowed ids.
+//! Lets a program control who may join through its running member.
+//!
+//! Whoever has the group's secret can join, and an invitation is that secret together with a member's addresses. Ana
+//! gets one for Ben from [`Access::invitation`]. To change the secret without a restart, her program passes the new
+//! ones to [`Access::set_secrets`].
+//!
+//! The transport checks all this when a link is made, so these methods go straight to it, and concern this member only.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

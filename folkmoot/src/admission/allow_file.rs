@@ -1,4 +1,13 @@
 //! The file with the ids of the only peers that a member links, for groups in which a secret alone is not enough.
+//!
+//! Anybody who learns the secret can join under a new id. With this file, they also need the key behind one of the
+//! listed ids. A running member reads it again and again, so deleting Bob's line here ends its link to him:
+//!
+//! ```text
+//! # the office
+//! ID-OF-ANA  # Ana
+//! ID-OF-BOB  # Bob
+//! ```
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

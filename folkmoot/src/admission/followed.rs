@@ -1,4 +1,9 @@
-//! Files that a running member reads again and again. While a file is not usable, its last content counts.
+//! Follows a file that may change while a member runs, such as that of its secrets or its allowed ids.
+//!
+//! An operator must be able to change these without a restart, so the member reads the file every two seconds. It may
+//! then meet a mistake: Ana's editor has saved only half of the file, or she has mistyped a line. That must not cut the
+//! member off from its group. So while the file is not usable, its last good content counts, and the log gets one
+//! warning.
 
 use std::fmt::{Debug, Display};
 use std::future;
@@ -63,7 +68,7 @@ impl<C: Content> Followed<C> {
             return false;
         }
         let path = self.path.clone();
-        // The file may be on another machine that does not answer.
+        // The file may be on another machine that does not answer, so another thread reads it.
         let read = runtime::spawn_blocking(move || read_regular::<C>(&path)).await;
         let no_thread = |source| Err(PrivateFileError::System { path: self.path.clone(), source }.into());
         let found = match read.unwrap_or_else(no_thread) {
@@ -93,7 +98,7 @@ impl<C: Content> Followed<C> {
         }
         loop {
             runtime::sleep(READ_INTERVAL).await;
-            // The times of the file would miss a quick second change.
+            // The content is compared, because the file's modification time would miss a quick second change.
             if self.read_again().await {
                 return &self.content;
             }

@@ -1,4 +1,8 @@
-//! The token that the clients of a gateway must say.
+//! The token that the clients of a gateway must say before they join.
+//!
+//! The gateway's clients do not have the group's secret. Even on loopback, every user of the machine could connect and
+//! read the chat. So Ana puts a random text into a private file, and gives it to her bot, which sends it as its first
+//! frame.
 
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -54,6 +58,7 @@ impl GatewayToken {
         Self(Zeroizing::default())
     }
 
+    /// Returns true if the gateway asks for no token.
     pub(crate) fn is_waived(&self) -> bool {
         self.0.is_empty()
     }

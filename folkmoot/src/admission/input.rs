@@ -1,6 +1,10 @@
 //! Cleans text as editors save it and as mail and chat programs quote it (pure).
 //!
-//! The text may be a secret, so each result is allocated once and wiped when dropped.
+//! Secrets and invitations pass through people's hands. Ana may save hers as UTF-16 with a byte order mark, or paste it
+//! from a mail as `> “Abc”.`, and it should still work.
+//!
+//! The text may be a secret, so each result is wiped when it is dropped. It is also allocated only once, because a
+//! buffer that grows leaves copies behind.
 
 use secure::Zeroizing;
 
@@ -24,7 +28,8 @@ pub fn tidy(raw: &str) -> Zeroizing<String> {
     text
 }
 
-/// Returns an invitation or the words of a secret in lower case, with blanks for the quotes and punctuation around them.
+/// Returns an invitation or the words of a secret in lower case, with blanks for the quotes and punctuation around
+/// them.
 pub fn unquote(quoted: &str) -> Zeroizing<String> {
     let clean = |c: char| if "\"'`<>()*.,;“”„‘’«»".contains(c) { ' ' } else { c.to_ascii_lowercase() };
     let mut text = Zeroizing::new(String::with_capacity(quoted.len()));

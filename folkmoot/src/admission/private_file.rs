@@ -1,6 +1,12 @@
-//! Files with a secret or a token. Only their owner may change them, and nobody beyond their group may read them.
+//! Reads and writes the files that hold a secret or a token.
 //!
-//! The checks concern the open file and not its path. So nobody can exchange the file between the check and the read.
+//! Whoever can read such a file can join the group, and whoever can change it decides who else may. So only its owner
+//! may change it, and nobody beyond its Unix group may read it. If Ana's secret has mode 644, the member refuses it,
+//! and tells her to run `chmod 600`.
+//!
+//! The checks concern the open file and not its path, so nobody can exchange the file between the check and the read. A
+//! write goes to a file beside the real one, which gets its name last, so neither a crash nor a reader meets half a
+//! secret.
 
 use std::ffi::OsString;
 use std::fs::{self, File, Metadata};
@@ -18,7 +24,7 @@ use crate::platform;
 /// often get their secrets through a group, so the group may read.
 const FORBIDDEN_MODE: u32 = 0o026;
 
-/// The same for a file that everybody may read.
+/// The permissions that a file must not have even if everybody may read it: writing by its group or by others.
 const FORBIDDEN_CHANGES: u32 = 0o022;
 
 /// The reasons why a private file is not usable. None of them quotes the file.
@@ -91,6 +97,7 @@ impl PrivateFile {
         Self::open_unless(FORBIDDEN_CHANGES, path)
     }
 
+    /// Opens a file, unless it has one of the `forbidden` permissions.
     fn open_unless(forbidden: u32, path: &Path) -> Result<Self, PrivateFileError> {
         let opened = platform::open_at_once(path);
         let (file, found) = opened.and_then(|file| file.metadata().map(|found| (file, found))).map_err(system(path))?;
@@ -116,10 +123,11 @@ impl PrivateFile {
     /// The file cannot be read, has more than `most` bytes, or is not a text.
     pub fn read(self, most: usize) -> Result<Zeroizing<String>, PrivateFileError> {
         let Self { path, file, is_regular } = self;
+        // The file was opened without blocking, in case it is a pipe without a writer.
         if !is_regular {
             platform::make_blocking(&file).map_err(system(&path))?;
         }
-        // A buffer that grew would leave copies behind.
+        // A buffer that grew would leave copies of the secret behind. One more byte shows that the file is too long.
         let mut bytes = Zeroizing::new(Vec::with_capacity(most + 1));
         match file.take(most as u64 + 1).read_to_end(&mut bytes) {
             Ok(read) if read > most => Err(PrivateFileError::TooLong { path, most }),
@@ -129,7 +137,8 @@ impl PrivateFile {
     }
 }
 
-/// A file that exists but cannot be read was usually made by root for a service.
+/// Returns the advice for an error of the system. A file that exists but cannot be read was usually made by root for a
+/// service.
 fn remedy(path: &Path, error: &io::Error) -> String {
     match error.kind() {
         io::ErrorKind::PermissionDenied if path.is_file() && File::open(path).is_err() => format!(
@@ -187,7 +196,8 @@ pub fn create(path: &Path, text: &str) -> Result<(), PrivateFileError> {
     replace(path, text).inspect_err(|_| _ = fs::remove_file(path))
 }
 
-/// Gives a file its name only once it is complete, so that a crash cannot leave an empty one in the way.
+/// Gives a file its name only once it is complete, so that a crash cannot leave an empty one in the way. Unlike a
+/// rename, the hard link fails if the name is taken.
 fn link_whole(path: &Path, text: &str) -> io::Result<()> {
     let beside = path.with_file_name(format!(".{:016x}.unfinished", rand::random::<u64>()));
     let mut file = private_file().write(true).create_new(true).open(&beside)?;
@@ -204,7 +214,7 @@ fn link_whole(path: &Path, text: &str) -> io::Result<()> {
 ///
 /// There is no file, or the disk takes no other.
 pub fn replace(path: &Path, text: &str) -> Result<(), PrivateFileError> {
-    // A link stays a link.
+    // If the path is a symbolic link, its target is replaced, so that it stays a link.
     let whole = fs::canonicalize(path).map_err(system(path))?;
     // No person gives a file such a name.
     let mut beside = OsString::from(".");
@@ -217,6 +227,7 @@ pub fn replace(path: &Path, text: &str) -> Result<(), PrivateFileError> {
     })
 }
 
+/// Writes the text to `beside`, with the owner and permissions of `path`, and renames it to that.
 fn write_beside(path: &Path, beside: &Path, text: &str) -> io::Result<()> {
     let before = fs::metadata(path)?;
     // A program that died may have left one behind. Nobody else's file may take the secrets.

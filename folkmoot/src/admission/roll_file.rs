@@ -1,4 +1,10 @@
-//! The file `roll` in the data directory, which says whom the group's secret still admits after a removal.
+//! Reads and writes the file `roll` in the data directory, which says whom the group's secret still admits.
+//!
+//! When Ana removes Cy from a group of laptops, he still has the secret, and could come back under a new id. So the
+//! members keep a list of the ids that may go on using it, the *roll*, together with a new secret for invitations. The
+//! file keeps that in force over a restart.
+//!
+//! It has a comment, and then the roll as one line of base32. Decision 48 in `docs/decisions` has the design.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -42,7 +48,8 @@ pub(crate) fn read(path: &Path) -> Result<Option<KeptRoll>, RollFileError> {
     kept.map(Some).ok_or_else(|| RollFileError::Damaged(path.to_owned()))
 }
 
-/// Replaces the file. A roll that has ended stays, because a mistake in the secret file may be undone.
+/// Stores a roll, unless the file has it already. Without a roll the file stays, because the roll may have ended by a
+/// mistake in the secret file, which may be undone.
 pub(crate) fn write(path: &Path, kept: Option<&KeptRoll>) -> Result<(), PrivateFileError> {
     let Some(kept) = kept.filter(|kept| !read(path).is_ok_and(|stored| stored.as_ref() == Some(kept))) else {
         return Ok(());

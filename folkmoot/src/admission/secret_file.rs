@@ -1,4 +1,8 @@
 //! The file with the secrets of a group, which a running member reads again.
+//!
+//! A group changes its secret without stopping, so the file can hold several. A member accepts them all, and dials with
+//! the first. Ana adds the new secret on every host, then moves it to the top on each, and then drops the old one. At
+//! every step, any two members have a secret that both accept.
 
 use std::path::{Path, PathBuf};
 

@@ -1,4 +1,12 @@
-//! One-time invitations, and their file in the data directory.
+//! Issues one-time invitations, and keeps them in the data directory.
+//!
+//! An ordinary invitation contains the group's secret, so it works for whoever finds it. A one-time invitation contains
+//! only a *ticket*, a random secret that the issuing member exchanges once for the real one. Suppose that Ben uses his,
+//! and Ana's member then restarts. It must remember that the ticket is spent, so Ben gets the secret only after the
+//! file `tickets` says so.
+//!
+//! Each line of that file has a ticket's state and then the ticket. The task that writes it also writes the file
+//! `roll`, the list of the ids that the secret still admits after a removal.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -48,8 +56,8 @@ pub(crate) fn invite(mesh: &Mesh, group: &str, lifetime: Duration) -> Result<Inv
     if mesh.add_ticket(ticket) { Ok(invitation) } else { Err(InviteOnceError::Full) }
 }
 
-/// Restores the tickets of the last run, and keeps their file and that of the roll up to date until the mesh has closed. Returns a channel
-/// that closes after the last write.
+/// Restores the tickets of the last run, and keeps their file and that of the roll up to date until the mesh (the
+/// member's links) has closed. Returns a channel that closes after the last write.
 pub(crate) async fn keep(directory: PathBuf, mesh: Mesh) -> oneshot::Receiver<()> {
     mesh.require_saved_tickets();
     let path = directory.join("tickets");
@@ -63,6 +71,7 @@ pub(crate) async fn keep(directory: PathBuf, mesh: Mesh) -> oneshot::Receiver<()
     ended
 }
 
+/// Writes both files after each change, and once more when the mesh closes.
 async fn save_changes(path: PathBuf, roll_path: PathBuf, mesh: Mesh) {
     let mut goes_on = true;
     let mut has_failed = false;
@@ -77,7 +86,8 @@ async fn save_changes(path: PathBuf, roll_path: PathBuf, mesh: Mesh) {
             })
         };
         let saved = mesh.save_tickets(save).await;
-        // A bearer keeps asking, and each question causes another attempt.
+        // The bearer of a ticket keeps asking, and each question causes another attempt. So only the first failure in a
+        // row is logged.
         if !has_failed && let Err(error) = &saved {
             warn!(target: LOG_TARGET, %error, "one-time invitations admit nobody until their file can be written");
         }
@@ -85,7 +95,7 @@ async fn save_changes(path: PathBuf, roll_path: PathBuf, mesh: Mesh) {
     }
 }
 
-/// Works with a file that may be slow.
+/// Runs work on a file on another thread, because the disk may be slow. `path` names the file in an error.
 pub(crate) async fn on_a_thread<T: Send + 'static>(
     path: &Path,
     work: impl FnOnce() -> Result<T, PrivateFileError> + Send + 'static,
@@ -104,6 +114,7 @@ fn restore(path: &Path) -> Result<Vec<Ticket>, PrivateFileError> {
     Ok(text.lines().filter_map(|line| read(line, unix_time())).collect())
 }
 
+/// Replaces the file. Most members never issue such an invitation, and get no file.
 fn write(path: &Path, tickets: &[Ticket]) -> Result<(), PrivateFileError> {
     if tickets.is_empty() && !path.exists() {
         return Ok(());
@@ -134,7 +145,7 @@ fn write(path: &Path, tickets: &[Ticket]) -> Result<(), PrivateFileError> {
 /// Reads a line of the file at a Unix time. The clock of the system also counts while no member runs. It may be wrong,
 /// so a ticket never has more time than before.
 fn read(line: &str, now: u64) -> Option<Ticket> {
-    // The line of a ticket has two words.
+    // The ticket itself is the last two words of the line, and the state is all before them.
     let state = line.rsplitn(3, ' ').nth(2)?;
     let secret = line[state.len()..].trim_start().parse().ok()?;
     let state = match state.split(' ').collect::<Vec<_>>()[..] {

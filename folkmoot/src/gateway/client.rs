@@ -1,8 +1,14 @@
-//! One client (pure): bytes go in, wishes and answers come out.
+//! The state of one client of the gateway (pure): bytes go in, and requests and replies come out.
 //!
-//! The client's frames take effect whole and in order. While the group decides about a join, later frames wait, and the
-//! gateway reads no more. After a mistake, only this client gets an error, and it goes on. Its connection ends if a
-//! frame or a join takes too long, or if it speaks another protocol.
+//! A client sends *frames*, each with a type and a payload. Dora's first sends the token, if the gateway has one, then
+//! a join with her name, and then messages. [`Client::poll_step`] turns each frame into a request for the group, or
+//! into a reply to her.
+//!
+//! Her frames take effect whole and in order. While the group decides about her join, later frames wait, and the
+//! gateway reads no more. So she can send a join and a message together, and cannot fill the memory meanwhile.
+//!
+//! After a mistake, only this client gets an error, and it goes on. Its connection ends if a frame or a join takes too
+//! long, if its token is wrong, or if it speaks another protocol.
 
 use std::time::{Duration, Instant};
 
@@ -19,7 +25,7 @@ pub(crate) const FRAME_TIMEOUT: Duration = Duration::from_secs(30);
 /// The longest time for which somebody may be connected without joining, since the number of places is limited.
 pub(crate) const JOIN_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The same on loopback, where a client may connect first and then ask its user for a name.
+/// The longest time to join on loopback, where a client may connect first and then ask its user for a name.
 const LOCAL_JOIN_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// The time between a wrong token and the end of its connection, so that guesses take long.
@@ -28,10 +34,10 @@ pub(crate) const WRONG_TOKEN_PAUSE: Duration = Duration::from_secs(1);
 /// The cost of a refused name in a client's budget. It causes work for the leader, and a line in a log on disk.
 const REFUSAL_COST: usize = 4 * 1024;
 
-/// A client's wish in the group.
+/// What a client asks of the group.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Request {
-    /// The wish to be a member. [`Client::handle_admission`] takes the answer.
+    /// Join the chat under this name. [`Client::handle_admission`] takes the answer.
     Join(Name),
     Leave,
     Say(String),
@@ -58,11 +64,14 @@ pub(crate) enum Step {
     },
 }
 
+/// How far a client has got into the chat.
 #[derive(Clone, PartialEq, Eq, Debug)]
 enum Stage {
+    /// A client that has not joined, or whose name was refused.
     Stranger,
     /// A client that waits for admission under this name.
     Joining(Name),
+    /// A client that is in the chat under this name. To the group it is a user, and has no vote.
     Member(Name),
 }
 
@@ -80,6 +89,7 @@ enum Pass {
 #[derive(Clone, Debug)]
 pub(crate) struct Client {
     parser: Parser,
+    /// The limit on the rate of its bytes.
     budget: Budget,
     stage: Stage,
     pass: Pass,
@@ -111,6 +121,7 @@ impl Client {
         }
     }
 
+    /// Gives the client the longer time to join that applies on loopback.
     pub(crate) fn extend_join_timeout(&mut self) {
         self.join_timeout = LOCAL_JOIN_TIMEOUT;
     }
@@ -147,6 +158,7 @@ impl Client {
             return Some(frame::token_verdict(ACCEPTED));
         }
         self.pass = Pass::Denied(now + WRONG_TOKEN_PAUSE);
+        // The frames behind a wrong token must not take effect, or one connection could try many tokens.
         self.parser = Parser::default();
         self.half_since = None;
         None
@@ -154,6 +166,7 @@ impl Client {
 
     /// Takes the group's answer to a join. Returns the reply to the client.
     pub(crate) fn handle_admission(&mut self, outcome: Result<Name, UserRefusal>, now: Instant) -> Bytes {
+        // The gateway has read nothing during the join, so that time does not count against an unfinished frame.
         self.half_since = None;
         self.note_half(now);
         match outcome {
@@ -200,7 +213,8 @@ impl Client {
         })
     }
 
-    /// Returns the time of the next read from the client. `None`: frames wait already, or no more bytes come.
+    /// Returns the time of the next read from the client. Returns `None` if frames wait already, or no more bytes
+    /// count.
     pub(crate) fn next_read(&self, now: Instant) -> Option<Instant> {
         let holds = self.is_joining() || self.parser.has_frame() || self.denied_until().is_some();
         (!holds && self.ended.is_none()).then(|| self.budget.next_read(now))
@@ -242,6 +256,7 @@ impl Client {
         }
     }
 
+    /// Returns the deadline of an unfinished frame. There is none during a join, in which the gateway reads nothing.
     fn half_due(&self) -> Option<Instant> {
         if self.is_joining() {
             return None;
@@ -249,6 +264,7 @@ impl Client {
         self.half_since.map(|since| since + FRAME_TIMEOUT)
     }
 
+    /// Returns the time by which the client must have joined.
     fn stranger_due(&self) -> Option<Instant> {
         (self.stage == Stage::Stranger && self.ended.is_none()).then(|| self.connected + self.join_timeout)
     }
@@ -302,6 +318,7 @@ impl Client {
         }
     }
 
+    /// Turns a frame other than a join or a token into a request, or into the error frame for the client.
     fn act(&self, kind: u8, payload: Vec<u8>) -> Result<Request, Bytes> {
         match kind {
             LEAVE => Ok(Request::Leave),
@@ -359,6 +376,7 @@ fn refused(refusal: &UserRefusal) -> Bytes {
     }
 }
 
+/// Returns the refusal of a join, followed by an error that explains it.
 fn unusable(why: &str) -> Bytes {
     [frame::verdict(TAKEN), error(why)].concat().into()
 }

@@ -1,4 +1,14 @@
-//! Frames as bytes (pure): a type, a length of two bytes, and the payload.
+//! Encodes and parses the frames of the gateway's protocol (pure).
+//!
+//! A frame has a type of one byte, a big-endian length of two, and that many bytes of payload. Bob joins with this one:
+//!
+//! ```text
+//! 00   00 03   42 6f 62
+//! JOIN length  "Bob"
+//! ```
+//!
+//! TCP may cut the stream anywhere, so a [`Parser`] gathers the bytes until a frame is whole.
+//! `docs/reference/gateway.md` describes the protocol for authors of clients.
 
 use bytes::Bytes;
 use group::text::MAX_TEXT_BYTES;
@@ -109,6 +119,7 @@ impl Parser {
         self.taken < self.buffer.len() && !self.has_frame()
     }
 
+    /// Returns the position in the buffer at which the next frame ends, if all of it is there.
     fn frame_end(&self) -> Option<usize> {
         let rest = &self.buffer[self.taken..];
         let &[_, high, low, ..] = rest else { return None };

@@ -1,7 +1,12 @@
-//! The gateway as a front end of its member, on a thread of its own.
+//! Connects the gateway's clients to their member, on a thread of its own.
 //!
-//! It uses the member as any program can: each client is a [`User`], and [`Events`] bring what happens. So however much
-//! a thousand clients send, the member's timers and links do not wait for them.
+//! `Gateway` decides what each client's bytes mean, but does no I/O. The loop here feeds it, and carries out its
+//! requests as any program could: each client is a [`User`], and [`Events`] bring what happens. So however much a
+//! thousand clients send, the member's timers and links do not wait for them.
+//!
+//! Events, private messages and answers arrive on separate channels, but a client must see them in their order. If Ben
+//! joins and at once writes to Dora, she should read of his arrival first. So before the loop handles anything else, it
+//! shows the events that are waiting.
 
 use std::collections::BTreeMap;
 use std::pin::pin;
@@ -28,19 +33,20 @@ use crate::time::timer::Timer;
 /// The most inputs from clients that may wait. Then the gateway reads no more.
 const CLIENT_QUEUE: usize = 256;
 
-/// The most bytes for one client in one turn of the gateway. Then the connections have theirs, since all share a thread:
-/// a client that reads must not be taken for a slow one.
+/// The most bytes that the gateway queues for one client before it lets the connections write. All share a thread, so a
+/// burst would otherwise fill the queue of a client that does read, and it would be dropped as too slow.
 const TURN: usize = 64 * 1024;
 
 /// The cost of an event in a turn, beside its bytes.
 const EVENT_COST: usize = 1024;
 
-/// Something for the gateway.
+/// An input of the loop.
 enum Happening {
     Event(Event),
     Private(PeerId, PrivateLine),
     Outcome(Outcome),
     Input(Input),
+    /// A deadline of some client has come.
     Due,
     /// The member leaves.
     End,
@@ -184,6 +190,7 @@ impl FrontEnd {
     async fn deliver(&mut self, to: PeerId, line: PrivateLine) {
         self.show_events(None).await;
         let private = line.private().clone();
+        // The sender hears that it was delivered only once it has been written to the client's socket.
         self.gateway.handle_direct(to, &private, Some(Box::new(|| line.accept())));
         self.turn.spend(private.text.len()).await;
     }
@@ -191,6 +198,7 @@ impl FrontEnd {
     fn handle_outcome(&mut self, outcome: Outcome, now: Instant) {
         match outcome {
             Outcome::Admission(id, Ok((user, lines))) => {
+                // If the client has gone meanwhile, dropping `user` takes it out of the chat again.
                 if self.gateway.handle_admission(id, Ok(user.name().clone()), now) {
                     self.members.insert(id, user);
                     self.private.push(lines.map(move |line| (id, line)).boxed());

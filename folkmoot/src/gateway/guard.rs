@@ -1,4 +1,8 @@
-//! The guard of a gateway, who asks clients for the token if there is one (pure).
+//! Checks the tokens of a gateway's clients, and limits their guesses (pure).
+//!
+//! A wrong token ends its connection, but a guesser could open many. So wrong tokens are also counted for the *source*,
+//! the address from which they come. After ten in a minute, even the right one is refused from there until that minute
+//! is over, so further guesses reveal nothing.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -51,6 +55,7 @@ impl Guard {
         is_right
     }
 
+    /// Counts a wrong token. If the table is full, the source with the oldest entry is forgotten.
     fn count(&mut self, source: Source, now: Instant) {
         if self.wrong.len() == MAX_SOURCES && !self.wrong.contains_key(&source) {
             let earliest = self.wrong.iter().min_by_key(|(_, (since, _))| *since).map(|(source, _)| *source);

@@ -1,13 +1,18 @@
-//! The clients that ask who is in the chat (pure).
+//! Answers the clients that ask who is in the chat (pure).
 //!
 //! One question to the member answers all clients that asked before it. So a thousand clients that ask all the time
-//! cost the member no more than one.
+//! cost the member no more than one. A client that asks while a question is open waits for the next, because the open
+//! one may miss the latest change.
+//!
+//! The answer takes a moment, and events go on meanwhile. If Dora is told that Bob has left, a list that follows must
+//! not have him. So the changes since the question are applied to its answer.
 
 use std::collections::BTreeMap;
 
 use group::{Event, Name};
 use overlay::PeerId;
 
+/// The clients that wait for a list.
 #[derive(Debug, Default)]
 pub(super) struct Lists {
     /// The clients that wait for the next question.

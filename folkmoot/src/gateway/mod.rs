@@ -1,12 +1,17 @@
-//! The gateway: clients in any language, as members of the whole group.
+//! The gateway: a TCP port through which simple clients, in any language, take part in the chat.
 //!
-//! `docs/reference/gateway.md` describes the protocol for authors of clients. `server.rs`, the only part with a socket,
-//! reads a client's bytes, and [`client::Client`] parses them here. The client's wishes become [`GroupRequest`]s.
-//! `front_end.rs` carries them out as any program could: each client is a [`User`](crate::User) of the member. An event
-//! of the group becomes one frame, which goes into the queue of every client that has joined.
+//! A member needs encryption, links to everybody and a part in elections, which is too much for a script. A client of
+//! the gateway only sends and reads short frames. To the group it is a [`User`](crate::User) of this member, without a
+//! vote. `docs/reference/gateway.md` describes the protocol for authors of clients.
 //!
-//! Nothing here waits. The gateway reads a client only within its budget, and only while no frame of the client waits.
-//! A client that does not read its queue gets a last error, and its connection ends.
+//! Suppose that Dora's client sends "hi". `server.rs`, the only part with a socket, reads the bytes, and
+//! [`client::Client`] parses them. [`Gateway`] queues a [`GroupRequest`], which `front_end.rs` carries out. The message
+//! comes back as an event of the group. That becomes one frame, which goes into the queue of every other client that
+//! has joined.
+//!
+//! Nothing here waits, so one client cannot hold up the others. The gateway reads a client only within its budget of
+//! bytes, and only while none of its frames waits. A client that does not read its queue gets a last error, and its
+//! connection ends.
 
 mod client;
 mod frame;
@@ -81,6 +86,7 @@ pub(crate) enum GroupRequest {
     List,
 }
 
+/// One connected client.
 #[derive(Debug)]
 struct Session {
     client: Client,
@@ -104,10 +110,12 @@ fn other(from: SocketAddr, name: &str) -> OtherEnd<'_> {
     OtherEnd { kind: "gateway", address: Some(from), name }
 }
 
-/// All clients of one peer.
+/// All clients of one member.
 #[derive(Debug, Default)]
 pub(crate) struct Gateway {
+    /// Checks the clients' tokens.
     guard: Guard,
+    /// The connected clients, by the ids that they have as users.
     seats: BTreeMap<PeerId, Session>,
     /// The times of the next checks: of unfinished frames, waiting frames, and clients that have not joined.
     dues: BTreeSet<(Instant, PeerId)>,
@@ -200,11 +208,13 @@ impl Gateway {
         }
     }
 
-    /// Handles an event of the group. Returns the number of bytes that it adds to the queue of each member.
+    /// Handles an event of the group. Returns the number of bytes that it adds to the queue of each client that has
+    /// joined.
     pub(crate) fn handle_event(&mut self, event: &Event, now: Instant) -> usize {
         self.lists.handle_event(event);
         match event {
-            // The announcement may come before the answer to the client's wish, and the client hears it too.
+            // The event of a client's arrival may come before the answer to its join. It is accepted at once then, so
+            // that it hears that event too.
             Event::Joined { id, name, .. }
                 if self.seats.get(id).is_some_and(|seat| seat.client.asked() == name.as_str()) =>
             {
@@ -292,7 +302,8 @@ impl Gateway {
         }
     }
 
-    /// Handles a client's frames, as far as possible.
+    /// Handles a client's frames until one has to wait. Then it ends the client, or arranges its next read and its next
+    /// check.
     fn advance(&mut self, id: PeerId, now: Instant) {
         loop {
             let Some(seat) = self.seats.get_mut(&id) else { return };
@@ -324,6 +335,7 @@ impl Gateway {
         self.set_due(id, now);
     }
 
+    /// Passes on a client's request. Its next frame waits until this one has an outcome.
     fn run(&mut self, id: PeerId, request: Request) {
         match request {
             Request::Join(name) => self.requests.push_back(GroupRequest::Admit(id, name)),
@@ -346,6 +358,8 @@ impl Gateway {
         self.reply_with(id, reply, None)
     }
 
+    /// Like [`reply`](Self::reply), with a function to call once the bytes are written. If they do not fit, the client
+    /// is dropped.
     fn reply_with(&mut self, id: PeerId, reply: Bytes, receipt: Option<Receipt>) -> bool {
         let Some(seat) = self.seats.get(&id) else { return false };
         let taken = seat.queue.push_with(reply, receipt);
@@ -364,8 +378,8 @@ impl Gateway {
         strangers.into_iter().map(|(_, id, source)| (id, source))
     }
 
-    /// Ends the connection of a client that has not joined. It is the oldest of those from the busiest sources. Returns
-    /// true if there was one.
+    /// Ends the connection of a client that has not joined. It is the oldest of those from the busiest sources, so a
+    /// crowd from one address pushes out only its own. Returns true if there was one.
     fn make_room(&mut self) -> bool {
         let oldest = oldest_of_crowd(self.strangers());
         if let Some(id) = oldest {
@@ -394,6 +408,7 @@ impl Gateway {
         }
     }
 
+    /// Replaces a client's entry in `dues` with the time of its next check.
     fn set_due(&mut self, id: PeerId, now: Instant) {
         let Some(seat) = self.seats.get_mut(&id) else { return };
         let due = seat.client.poll_timeout().into_iter().chain(seat.client.next_step(now)).min();

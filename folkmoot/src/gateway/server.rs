@@ -1,4 +1,12 @@
-//! The sockets of the gateway. They carry bytes from clients to the front end, and from the queues back.
+//! The sockets of the gateway, which carry bytes from the clients to its loop, and from their queues back.
+//!
+//! Each connection reads only when the gateway allows it, and writes whatever its queue has. Nothing here looks at the
+//! bytes.
+//!
+//! Ending a connection takes care. Suppose that the gateway drops Dora with a last error, while she is still sending.
+//! If the socket were closed with her bytes unread, she would lose that error. So the connection writes the rest of its
+//! queue, and discards her input, for a few seconds at most. Such lingering connections are the first to go when
+//! descriptors run short.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -68,8 +76,8 @@ pub(super) async fn serve(listener: PlainListener, users: Users, inputs: Sender<
     while connections.next().await.is_some() {}
 }
 
-/// Aborts the oldest connection that the gateway has ended, though its client may not have read the last frames. Returns
-/// false if there is none.
+/// Aborts the oldest connection that the gateway has ended, though its client may not have read the last frames.
+/// Returns false if there is none.
 fn make_room(open: &mut Open) -> bool {
     let ending = open.iter().find(|(_, (_, drain))| drain.has_ended()).map(|(number, _)| *number);
     ending.and_then(|number| open.remove(&number)).map(|(stream, _)| stream.abort()).is_some()

@@ -1,4 +1,8 @@
-//! The texts for clients (pure): one event goes in, one frame comes out.
+//! The texts that the gateway's clients get (pure): one event goes in, and one frame comes out.
+//!
+//! Clients have no frames for events, so they read them as text. Bob's arrival is `**bob is joining the chat**`, and
+//! his message is `[bob] hi`. Control characters in a message are escaped. The manual documents these texts, and
+//! programs may parse them, so their bytes must stay as they are.
 
 use bytes::Bytes;
 use group::text::escape;
@@ -36,7 +40,7 @@ pub(crate) fn shows(news: &News) -> bool {
     news.are_messages() || news.event().is_some_and(is_shown)
 }
 
-/// Returns the frame about an event, for every user of the gateway.
+/// Returns the frame about an event, or `None` if clients are not told of it.
 pub(crate) fn event(event: &Event) -> Option<Bytes> {
     let text = match event {
         Event::Message(message) if !message.earlier => format!("[{}] {}", message.from, escape(&message.text)),

@@ -1,4 +1,9 @@
-//! The findings about accounts whose links have ended with their guest URL, soon will, or are duplicated (pure).
+//! Finds the accounts whose owners cannot sign in or may miss messages, for `folkmoot doctor` (pure).
+//!
+//! An account's sign-in link ends with the guest URL under which it was issued, as when the group's secret is replaced.
+//! Suppose that Ana changes the secret while Ben is on call. `doctor` first warns that he will be signed out, and
+//! afterwards that his account has *lapsed*. It also names an account that exists twice, because both sides of a
+//! partition have added it.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +13,9 @@ use super::finding::{Finding, FindingKind};
 
 const RENEW: &str = "run `folkmoot person renew NAME` or `folkmoot person remove NAME` for each";
 
+/// Returns one finding for each kind of trouble, which names all accounts that have it.
 pub(crate) fn diagnose(guests: &Guests) -> impl Iterator<Item = Finding> {
+    // A backup cannot know who was removed after it, so its accounts cannot be confirmed all at once.
     let (restored, lapsed) = guests.lapsed_accounts().partition(|account| guests.is_restored(account.person()));
     let unconfirmed = guests.unconfirmed_accounts().collect();
     let duplicated = guests.all_accounts().filter(|account| guests.duplicates(account).next().is_some()).collect();
@@ -22,6 +29,7 @@ pub(crate) fn diagnose(guests: &Guests) -> impl Iterator<Item = Finding> {
     findings.into_iter().flatten()
 }
 
+/// Returns the finding that these accounts have a problem, unless there are none.
 fn about(accounts: Vec<&Account>, kind: FindingKind, problem: &str) -> Option<Finding> {
     let names: BTreeSet<_> = accounts.into_iter().map(|account| account.name.as_str()).collect();
     let listed = Vec::from_iter(names).join(", ");

@@ -1,4 +1,8 @@
-//! Findings about the disks and links that slow a group down.
+//! Names the disks and links that slow a group down, for `folkmoot doctor` (pure).
+//!
+//! One slow disk can make the whole group seem slow, so members measure their own disks and links, and tell each other.
+//! The plain diagnosis can only say "the disk of b is slow or has failed". This module replaces that with "the disk of
+//! b is slow, and takes up to 1.2 s to sync".
 
 use group::Group;
 use group::fitness::{Bottleneck, BottleneckKind, Fitness};

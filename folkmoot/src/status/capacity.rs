@@ -1,4 +1,10 @@
-//! The findings about limits that are nearly used up (pure).
+//! Warns of limits that are nearly used up, for `folkmoot doctor` (pure).
+//!
+//! People would otherwise learn of a limit only when something is refused. If host a has used 80 % of its room for
+//! files, the finding says so, and how to make room. For a limit that many share, it also names who takes most.
+//!
+//! The text has the threshold and not the present use. The member's log of warnings tells findings apart by their text,
+//! so a changing number would make each look new.
 
 use chat::Capacity;
 use group::Name;
@@ -14,7 +20,7 @@ pub const WARN_FROM: f64 = 0.8;
 /// The free disk space below which `doctor` warns.
 const MIN_FREE_BYTES: u64 = 32 << 20;
 
-/// The same for inodes. Each shared file takes some, and so does a restart.
+/// The number of free inodes below which `doctor` warns. Each shared file takes some, and so does a restart.
 const MIN_FREE_INODES: u64 = 128;
 
 const FREE_SPACE: &str = "free some space there, discard files that `folkmoot files` lists, or, in a group with \
@@ -43,6 +49,7 @@ pub(crate) fn is_per_host(capacity: Capacity) -> bool {
     matches!(capacity, Capacity::Files | Capacity::Waiting | Capacity::Unread | Capacity::Unseen)
 }
 
+/// Returns a finding for each limit that is nearly used up. `usage` has the used part of each, where 1 is all of it.
 pub(crate) fn diagnose(member: &Member, usage: impl Iterator<Item = (Capacity, f64)>) -> impl Iterator<Item = Finding> {
     let me = member.group().name();
     usage.filter(|(_, used)| *used >= WARN_FROM).map(move |(capacity, _)| {
@@ -74,6 +81,7 @@ fn main_user(member: &Member, capacity: Capacity) -> Option<String> {
             let hour_ago = runs.last()?.run.since.as_millis().saturating_sub(60 * 60 * 1_000);
             runs.retain(|recorded| hour_ago <= recorded.run.since.as_millis());
             let (stem, count) = most_common(runs.iter().filter_map(|it| Some(it.name.as_ref()?.stem())))?;
+            // A family, the keys that differ only in their digits, is named if it has at least a tenth of them.
             (runs.len() <= 10 * count).then(|| format!("the family `{}`", quote(&stem)))
         }
         _ => None,

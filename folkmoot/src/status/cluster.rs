@@ -1,4 +1,8 @@
-//! One diagnosis from the answers of all hosts (pure).
+//! Joins the answers of all hosts into the one diagnosis of `folkmoot doctor --cluster` (pure).
+//!
+//! Only a host itself sees some of its problems, such as a disk that is nearly full. So if Ana runs the command on host
+//! a, hosts b and c each send their findings. What a has found already is not repeated. If c does not answer, that is a
+//! fault too, because operators wait for this command to pass before they go on to the next host.
 
 use std::collections::BTreeMap;
 
@@ -36,7 +40,7 @@ pub struct Elsewhere {
 }
 
 impl Diagnosis {
-    /// `answers` includes that of the member `me`, whose `findings` are complete.
+    /// Adds the other hosts' `answers` to the `findings` of the member `me`, which are complete without its own answer.
     /// `locked_out` has its findings about the members that a restore has locked out.
     pub(crate) fn new(
         me: &Name,
@@ -60,7 +64,8 @@ impl Diagnosis {
         diagnosis
     }
 
-    /// The group may have seen a host's lag or damage too, and several hosts may have refused the same old member.
+    /// Returns true if a host's finding says nothing new. The group may have seen its lag or damage too, and several
+    /// hosts may have refused the same old member.
     fn has_already(&self, host: &Name, finding: &HostFinding) -> bool {
         if finding.kind == LOCKED_OUT {
             return self.elsewhere.iter().any(|known| known.finding == *finding);
@@ -74,6 +79,7 @@ impl Diagnosis {
     }
 }
 
+/// Returns the finding about a host that did not answer.
 fn silent(host: &Name, has_quorum: bool) -> HostFinding {
     // Without a quorum, the silent hosts may be the group that still works.
     let remedy = if has_quorum {

@@ -1,4 +1,8 @@
-//! The advice about hosts that lack the options with which others serve the accounts (pure).
+//! Checks that enough hosts page people, and that they do so alike, for `folkmoot doctor --cluster` (pure).
+//!
+//! A *pager* is a member with `--notify-person`, which notifies the owners of accounts outside the chat. Suppose that
+//! hosts a and b have that option, and b is replaced by a host on which it is forgotten. Everything works until a is
+//! down, and then nobody is paged. Only the reports of all hosts together show that.
 
 use std::collections::BTreeMap;
 
@@ -8,6 +12,7 @@ use member::reports::{HostAnswer, HostReport, PagerOptions};
 
 use super::finding::{Finding, FindingKind, list};
 
+/// The hosts that have answered, with their reports.
 type Reports<'a> = [(&'a Name, &'a HostReport)];
 
 /// What the group's accounts expect of its hosts.
@@ -31,6 +36,7 @@ impl Needs {
     }
 }
 
+/// Returns the findings about a group with no pager, with only one, or with pagers whose options differ.
 pub(crate) fn diagnose(answers: &BTreeMap<Name, HostAnswer>, needs: Needs) -> Vec<Finding> {
     let Needs { possible_hosts, expects_pages } = needs;
     let mut reports = Vec::new();
@@ -63,6 +69,7 @@ fn sole_pager(reports: &Reports<'_>) -> Option<Finding> {
     Some(Finding::new(FindingKind::SolePager, vec![(*host).clone()], format!("only {host} pages people")))
 }
 
+/// Returns a finding if the pagers differ in the `value` of an option.
 fn mixed(reports: &Reports<'_>, option: &str, value: fn(&PagerOptions) -> Option<String>) -> Option<Finding> {
     let mut by_value: BTreeMap<String, Vec<Name>> = BTreeMap::new();
     for &(host, report) in reports {

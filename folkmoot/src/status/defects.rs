@@ -1,4 +1,11 @@
-//! Findings about damaged, outdated and diverged data directories.
+//! The findings of `folkmoot doctor` about damaged, outdated and diverged data directories.
+//!
+//! A wrong remedy can lose data here. If host a's store is damaged while two other voters are well, a fetches a new
+//! copy. If a is the only voter, its store may be the only copy of the history. So several remedies depend on how many
+//! voters there are.
+//!
+//! Members tell each other of damage, and [`diagnose`] reports that. The other functions report what only this member
+//! knows, above all from its *audit*, which reads the whole store to find damage.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -35,6 +42,7 @@ pub(crate) fn diagnose(group: &Group, findings: &mut Vec<Finding>) {
     }
 }
 
+/// Returns the finding about a damaged data directory. Only the member itself knows the details.
 pub(crate) fn damaged(group: &Group, peer: PeerId) -> Finding {
     let name = group.name_of(peer);
     let damage = if peer == group.me().id { group.damage() } else { None };
@@ -54,7 +62,8 @@ pub(crate) fn damaged(group: &Group, peer: PeerId) -> Finding {
     found
 }
 
-/// Keeps an operator from retiring a host whose messages this member has not copied yet.
+/// Reports that this member is still fetching older messages. That keeps an operator from retiring a host whose
+/// messages it has not copied yet.
 pub(crate) fn diagnose_backfill(me: &Name, holders: Vec<Name>) -> Option<Finding> {
     if holders.is_empty() {
         return None;
@@ -63,6 +72,8 @@ pub(crate) fn diagnose_backfill(me: &Name, holders: Vec<Name>) -> Option<Finding
     Some(Finding::new(FindingKind::HistoryGap, [vec![me.clone()], holders].concat(), problem))
 }
 
+/// Reports the writes that this member has kept out of the history, because they would overwrite newer ones after a
+/// takeover.
 pub(crate) fn diagnose_withheld(group: &Group) -> Option<Finding> {
     let withheld = Some(group.history().withholding().count()).filter(|count| *count > 0)?;
     let name = group.name().clone();
@@ -116,7 +127,8 @@ pub(crate) fn diagnose_pending(group: &Group, report: &AuditReport) -> Option<Fi
     is_pending.then(|| Finding::new(FindingKind::AuditPending, vec![name.clone()], problem))
 }
 
-/// Describes the sides without blaming either, because the smaller one may be right.
+/// Describes the pairs of members whose histories differ as two sides. It blames neither, because the smaller one may
+/// be right.
 fn divergence(pairs: impl Iterator<Item = [Name; 2]>) -> Option<Finding> {
     let mut others = BTreeMap::<Name, BTreeSet<Name>>::new();
     for [one, other] in pairs {

@@ -1,4 +1,15 @@
-//! What is wrong with a group's network, or could be soon, and what to do about it (pure).
+//! Finds what is wrong with a group's network, or could be soon, for `folkmoot doctor` (pure).
+//!
+//! Members relay for each other, so a group can work and still be one failure away from a split. Suppose that hosts a
+//! and c cannot dial each other, and both have a link to b:
+//!
+//! ```text
+//! a --- b --- c
+//! ```
+//!
+//! Nobody notices anything until b stops. But each member reports its links and its troubles to the others, so any of
+//! them can see that b is a *cut vertex*, and say so beforehand. The same reports show lossy links, and settings that
+//! differ.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -30,6 +41,7 @@ const DROPS_LARGE_PACKETS: &str = "seems to drop large packets (an MTU black hol
 /// The most reports of one trouble with links that are shown singly. An overloaded group has one for every pair.
 const MAX_LINK_REPORTS: usize = 200;
 
+/// The members in reach, this one included.
 type Hosts = BTreeMap<PeerId, Host>;
 
 /// Returns all findings, the most serious first. `missing` has the missing voters if there is no quorum.
@@ -78,12 +90,14 @@ pub(crate) fn diagnose(reachable: &Hosts, missing: Option<Vec<Name>>) -> Vec<Fin
     all
 }
 
+/// Returns the finding about a lost quorum, given the missing `voters`.
 fn no_quorum(voters: Vec<Name>, hosts: &Hosts) -> Finding {
     if voters.is_empty() {
         let remedy = "repair this member's disk if that has failed, or else wait for the election to end";
         return Finding { remedy, ..Finding::new(FindingKind::NoQuorum, voters, "there is no quorum".into()) };
     }
     let mut problem = format!("there is no quorum without {}", list(&voters));
+    // A voter can be missing although a member of its name is here, which would puzzle the reader.
     let present = names(hosts.values().filter(|host| voters.contains(&host.name)));
     if !present.is_empty() {
         problem += &format!(
@@ -94,7 +108,8 @@ fn no_quorum(voters: Vec<Name>, hosts: &Hosts) -> Finding {
     Finding::new(FindingKind::NoQuorum, voters, problem)
 }
 
-/// One member that still accepts the old secret lets its holders in, even if it is only an observer.
+/// Reports the members that accept several secrets. One that still accepts the old secret lets its holders in, even if
+/// it is only an observer.
 fn unfinished_rotation(hosts: &Hosts) -> Option<Finding> {
     let members = names(hosts.values().filter(|host| host.secrets.len() > 1));
     let problem =
@@ -141,6 +156,7 @@ fn names<'a>(hosts: impl IntoIterator<Item = &'a Host>) -> Vec<Name> {
     hosts.into_iter().map(|host| host.name.clone()).collect::<BTreeSet<_>>().into_iter().collect()
 }
 
+/// Returns the members without which the group would split.
 fn cut_vertices(hosts: &Hosts) -> Vec<PeerId> {
     // A member with a link to every other leads around each of them, which spares a search for each.
     let is_hub = |id: &&PeerId| hosts.keys().all(|other| other == *id || hosts[*id].neighbours.contains(other));
@@ -150,6 +166,7 @@ fn cut_vertices(hosts: &Hosts) -> Vec<PeerId> {
 
 /// Returns true if some members other than observers reach each other only through this one.
 fn is_cut_vertex(id: PeerId, hosts: &Hosts) -> bool {
+    // This searches the graph without `id`, from any one member that is no observer.
     let mut unreached: Vec<_> = hosts.keys().filter(|other| **other != id).collect();
     let mut frontier: Vec<_> = unreached.extract_if(.., |other| !hosts[*other].is_observer).take(1).collect();
     while let Some(next) = frontier.pop() {
@@ -158,6 +175,7 @@ fn is_cut_vertex(id: PeerId, hosts: &Hosts) -> bool {
     unreached.iter().any(|other| !hosts[*other].is_observer)
 }
 
+/// Returns the finding about a member that others fail to dial, if any do.
 fn dial_failures(id: PeerId, hosts: &Hosts) -> Option<Finding> {
     let Host { name, address, secrets, .. } = &hosts[&id];
     let failing: Vec<_> =

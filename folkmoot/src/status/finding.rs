@@ -1,4 +1,8 @@
-//! The kinds of faults and risks that `doctor` reports.
+//! The faults and risks that `folkmoot doctor` reports, and how much each kind matters.
+//!
+//! A [`Finding`] is a problem with its remedy, as in "the group depends on b, and would split without it: run a second
+//! member that everybody can dial". Its kind lets programs tell findings apart, and decides three things here: where it
+//! stands in the list, whether `doctor` fails or only advises, and whether a member also logs it unasked.
 
 mod remedy;
 
@@ -200,17 +204,21 @@ impl FindingKind {
         )
     }
 
-    /// Returns true if it fails `doctor --cluster`, which operators wait for at the end of a procedure.
+    /// Returns true if it fails `doctor --cluster`, which operators wait for at the end of a procedure. Two kinds of
+    /// advice fail it too, because retiring the next host could lose files, or the old secret would still let people
+    /// in.
     #[doc(hidden)]
     pub fn fails_cluster(self) -> bool {
         !self.is_advice() || matches!(self, Self::FilesAtRisk | Self::UnfinishedRotation)
     }
 
-    /// Returns a key that sorts the most serious kinds first.
+    /// Returns a key that sorts the most serious kinds first: a split history, a lost quorum, damaged data, trouble
+    /// with the work, and then the rest in the order of their declaration.
     pub(crate) fn urgency(self) -> impl Ord {
         let is_about_work = (Self::WorkStalled..=Self::MixedCommands).contains(&self);
         let is_about_data = self == Self::DamagedSnapshot || (Self::DamagedStore..=Self::LostFacts).contains(&self);
         let is_split = matches!(self, Self::HistoryDiverged | Self::LeftBehind | Self::SecondGroup);
+        // `false` sorts before `true`.
         (!is_split, self != Self::NoQuorum, !is_about_data, !is_about_work, self)
     }
 }
@@ -257,6 +265,7 @@ impl fmt::Display for Finding {
     }
 }
 
+/// Joins names with commas.
 pub(super) fn list(names: &[Name]) -> String {
     names.iter().map(Name::as_str).collect::<Vec<_>>().join(", ")
 }

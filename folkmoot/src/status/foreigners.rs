@@ -1,4 +1,12 @@
-//! Findings about the members of other groups, above all those that a restore has left behind (pure).
+//! The findings of `folkmoot doctor` about members of other groups, above all those that a restore has left behind
+//! (pure).
+//!
+//! A group that is restored from a backup counts as a new one, and refuses the members of the original. Otherwise a
+//! drill could replace the real history. Suppose that host c was off during a restore, and comes back. It keeps
+//! dialling its former peers, and to each side the other looks as if it were down.
+//!
+//! So both sides name the other group. Only a person knows whether the restore was meant, so the remedies give the
+//! steps for either case.
 
 use std::time::Instant;
 
@@ -9,20 +17,24 @@ use member::reports::HostFinding;
 use super::cluster::{Elsewhere, LOCKED_OUT};
 use super::finding::{Finding, FindingKind};
 
+/// The remedy at a restored member that meets the original group.
 const AT_ORIGINAL: &str = "if the restored group replaces the old one, stop all members of the old group, and start \
     them with empty data directories and this member in --leader; on a laptop, add --rejoin to `folkmoot open` and \
     paste a new invitation; if the old group should go on instead, stop this member, which can join it with an empty \
     data directory";
 
+/// The remedy at a member of the original group that meets a restored one.
 const AT_RESTORED: &str = "if the restore is a drill or a mistake, stop the restored members: a host needs no backup \
     to join this group, only an empty data directory; to give up everything since the backup instead, stop all members \
     of this group, and start them with empty data directories and a restored member in --leader";
 
 const AT_LAPTOP: &str = "nothing needs doing on this laptop, but tell whoever runs the group";
 
+/// The remedy at a laptop that has to follow its group to the restore.
 const REJOIN: &str = "first get an invitation from a member of the restored group, and quit this member; your history \
     is set aside, not deleted";
 
+/// The beginning of the remedy for a member that a restore has locked out.
 const LET_IN: &str = "stop that member, move its data directory aside, and start it with a restored member in --leader; \
     on a laptop, add --rejoin to `folkmoot open` and paste a new invitation; if it is gone for good, run";
 
@@ -65,6 +77,8 @@ pub(crate) fn diagnose_outdated(group: &Group) -> impl Iterator<Item = Finding> 
     })
 }
 
+/// Returns the finding about one other group. It is only advice, unless this member seems left behind, or both groups
+/// may run the same jobs.
 fn describe(foreign: &ForeignGroup, group: &Group, name: &str) -> Finding {
     let ForeignGroup { relation, members, may_have_quorum } = foreign;
     let is_laptop = group.voter_view().is_observing_laptop();

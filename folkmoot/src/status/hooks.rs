@@ -1,4 +1,9 @@
-//! The findings about hooks and their alerts (pure).
+//! The findings of `folkmoot doctor` about incoming webhooks and their alerts (pure).
+//!
+//! Alerting fails in silence. If the monitoring posts "disk full @anna", and the account is called `ana`, nobody is
+//! paged and nothing reports an error. So `doctor` names the open alerts that call nobody, a fallback person who does
+//! not exist, and a list of alerts that has overflowed. It also lists the hooks that a backup has brought back, because
+//! the backup cannot know which were revoked after it.
 
 use std::collections::BTreeSet;
 
@@ -13,6 +18,7 @@ use super::finding::{Finding, FindingKind};
 /// The most unknown names in one finding.
 const MAX_NAMES: usize = 8;
 
+/// Returns the findings about the group's hooks and open alerts.
 pub(crate) fn diagnose(member: &Member, now: Now) -> impl Iterator<Item = Finding> {
     let alerts = member.open_alerts(now);
     let full = alerts.has_overflowed().then(|| {
@@ -26,6 +32,7 @@ pub(crate) fn diagnose(member: &Member, now: Now) -> impl Iterator<Item = Findin
     problems.into_iter().filter_map(|(kind, problem)| Some(Finding::new(kind, Vec::new(), problem?)))
 }
 
+/// Reports that this member's `--notify-fallback` names somebody who cannot be paged.
 pub(crate) fn diagnose_fallback(member: &Member) -> Option<Finding> {
     if let Some(name) = member.paging().removed_fallback() {
         let problem = format!("--notify-fallback names {name}, whose account was removed");
@@ -45,6 +52,7 @@ fn restored(chat: &Chat) -> Option<String> {
         .then(|| format!("a backup has restored hooks that may have been revoked since ({})", names.join(", ")))
 }
 
+/// Describes the open alerts that call only unknown names, if there are any.
 fn misaddressed(alerts: View<'_>, group: &Group) -> Option<String> {
     let lost = alerts.misaddressed();
     let example = quote(&lost.first()?.headline);
@@ -57,7 +65,8 @@ fn misaddressed(alerts: View<'_>, group: &Group) -> Option<String> {
     })
 }
 
-/// Only a renamed member itself knows whether a former name still pages it.
+/// Quotes an unknown name, and says who had it if that member is here under another. Only a renamed member itself knows
+/// whether its former name still pages it.
 fn describe_callee(name: &str, group: &Group) -> String {
     let holder = group.register().last_holder(name);
     match group.roster().find(|listed| Some(listed.rank.peer) == holder) {

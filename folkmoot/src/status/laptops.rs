@@ -1,4 +1,9 @@
-//! The findings of a saved group without fixed voters, in which it is no fault that somebody is away (pure).
+//! Adapts the findings of `folkmoot doctor` to a group of laptops, in which it is no fault that somebody is away
+//! (pure).
+//!
+//! The usual findings presume servers. Two healthy laptops would always have a quorum at risk, and Ben closing his for
+//! the night would be an outage. So in a saved group without fixed voters, those findings are dropped, or become advice
+//! that says whom the group waits for.
 
 use std::time::Duration;
 
@@ -43,7 +48,7 @@ fn awaits_takeover_after_restore(member: &Member) -> bool {
     group.voter_view().is_restored() && taken_over_at.is_none_or(|time| time < restored_at)
 }
 
-/// The wait remains a fault if nobody can be expected to end it by coming back.
+/// Turns a lost quorum into the advice to wait. It remains a fault if nobody can be expected to end it by coming back.
 fn explain_wait(found: &mut Finding, awaited: &Awaited) {
     if awaited.voters.iter().any(|voter| voter.is_reachable) {
         return;

@@ -1,4 +1,8 @@
-//! The findings and the usage of `--locks` (pure).
+//! The findings of `folkmoot doctor` about `--locks`, and the use of its limits (pure).
+//!
+//! Locks begin only once every voter has that option. If host c was started without it, nobody can take a lock, so
+//! `doctor` names c. It also names a lock with a long queue, as when its holder hangs and cron starts another caller
+//! every minute.
 
 use chat::Capacity;
 use group::Name;
@@ -43,6 +47,7 @@ pub(crate) fn diagnose_queues(keyspace: &Keyspace) -> impl Iterator<Item = Findi
     })
 }
 
+/// Returns the used part of the limits on keys and on sessions, where 1 is all of it.
 pub(crate) fn usage(keyspace: &Keyspace) -> [(Capacity, f64); 2] {
     let Usage { keys, bytes, .. } = keyspace.usage();
     let ratio = |used, most| used as f64 / most as f64;

@@ -1,4 +1,10 @@
-//! A member's view of its links, its leader and its history.
+//! What a member says about itself and its group: its [`Status`], and the findings of `folkmoot doctor`.
+//!
+//! This file has the types of a status, which describes and does not judge: who leads, who has a link to whom, and how
+//! much is confirmed. Their serialized form is the documented JSON of `folkmoot status`, so its fields must stay.
+//!
+//! A *finding* does judge: it is a problem with its remedy. `finding` has the kinds, and most other submodules have the
+//! rules for one subject. `crate::driver` gathers the facts for both.
 
 pub(crate) mod accounts;
 pub(crate) mod bottlenecks;
@@ -111,6 +117,7 @@ impl Status {
     }
 }
 
+/// Serializes a leader as its id.
 fn id_of<S: Serializer>(leader: &Option<Leader>, serializer: S) -> Result<S::Ok, S::Error> {
     leader.as_ref().map(|leader| leader.id.to_string()).serialize(serializer)
 }

@@ -1,4 +1,8 @@
-//! Why a member has no quorum, and what each way out costs (pure).
+//! Explains why a member has no quorum, and what each way out costs, for `folkmoot doctor` (pure).
+//!
+//! Suppose that host a reaches neither b nor c. They may be dead, and then a takeover is the way on. But a may also be
+//! the one that is cut off, while they work on. A takeover would then lose writes, and run the job twice. The member
+//! cannot tell the two apart, so its remedy says how to find out first.
 //!
 //! An operator will do what these findings say, so none of them may offer a step that stops the rest of the group.
 
@@ -48,7 +52,8 @@ const AT_OBSERVER: &str = "run `folkmoot doctor` on the voters' hosts, and repai
     observer's disk cannot serve a takeover, so if every voter has lost its disk, make a backup here with --stale, \
     and restore that on a server";
 
-/// The time that a job has to start after a takeover. The new leader first waits until the lease of the lost one has ended.
+/// The time that a job has to start after a takeover. The new leader first waits until the lease of the lost one has
+/// ended.
 const JOB_START_AFTER_TAKEOVER: Duration = Duration::from_secs(30);
 
 /// Makes the findings of a member without a quorum say why it has none, and what to do.
@@ -88,6 +93,7 @@ pub(crate) fn explain_stall_after_takeover(findings: &mut [Finding], group: &Gro
     }
 }
 
+/// Chooses the remedy for a quorum that lacks voters which are out of reach.
 fn explain_absence(found: &mut Finding, member: &Member) {
     let group = member.group();
     let mut absent = group.voter_view().awaited().voters;
@@ -148,6 +154,7 @@ pub(crate) fn halt(group: &Group) -> Option<Finding> {
     Some(Finding { kind: FindingKind::NoQuorum, members: vec![name, voter], problem, remedy: REMOVED })
 }
 
+/// Returns the finding about a group that has halted between the history before a takeover and the one after it.
 fn two_histories(split: &Split<PeerId>, group: &Group) -> Finding {
     let old_hosts = sorted_names(&split.old, group);
     let new_hosts = sorted_names(&split.new, group);

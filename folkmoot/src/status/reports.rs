@@ -1,4 +1,7 @@
-//! What a member reports about its disk and its voters.
+//! The part of a member's status that is for operators: versions, the disk, and the state of each voter.
+//!
+//! Guests in a browser may ask for the status too, but must not see such things as the path of the data directory. So
+//! [`Details`] is left out when a `Status` is serialized, and a front end adds it for those who may see it.
 
 use std::collections::BTreeMap;
 use std::num::NonZeroU64;
@@ -39,7 +42,7 @@ pub struct Details {
     /// True if this member was started as an observer among fixed voters. It may still be one of the `voter_names`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub observer: bool,
-    /// True if it is.
+    /// True if this member was started as an observer, but is still a voter.
     #[serde(skip)]
     #[doc(hidden)]
     pub is_seated_observer: bool,
@@ -83,6 +86,7 @@ pub struct Disk {
     pub displaced: Displaced,
 }
 
+/// Serializes a path as text. The usual way fails for one that is not UTF-8.
 fn lossy<S: serde::Serializer>(path: &std::path::Path, serializer: S) -> Result<S::Ok, S::Error> {
     serializer.collect_str(&path.display())
 }

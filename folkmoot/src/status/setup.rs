@@ -1,5 +1,8 @@
-//! Advice about a set-up that works now but will fail: a job without a standby, wrong clocks, and runs that went wrong
-//! (pure).
+//! Advice about a set-up that works for the moment but will fail, for `folkmoot doctor` (pure).
+//!
+//! Suppose that only host a of three was started with the job. The group is healthy until a dies, and then nobody takes
+//! over. Likewise, a wrong clock goes unnoticed until a once-key with a date in it runs twice, and a failed run until
+//! somebody needs its result.
 
 use std::time::Duration;
 
@@ -42,7 +45,8 @@ pub(crate) fn sole_worker(member: &Member, now: Now) -> Option<Finding> {
     Some(found)
 }
 
-/// Reports each host whose clock differs from that of the median host.
+/// Reports each host whose clock differs from that of the median host. Comparing with this host's would blame all
+/// others if it is the wrong one.
 pub(crate) fn clocks(offsets: &ClockOffsets) -> Vec<Finding> {
     let mut by_time: Vec<_> = offsets.iter().collect();
     by_time.sort_by_key(|(_, offset)| **offset);

@@ -1,4 +1,8 @@
-//! Findings about a group's voters.
+//! The findings of `folkmoot doctor` about a group's voters, whose majority confirms each entry (pure).
+//!
+//! A group keeps working while its reserve is gone. If c of the voters a, b and c is dead, the plain diagnosis says
+//! only that the quorum depends on a and on b. [`blame_missing`] adds that c is what needs repair. The other functions
+//! each look for one state that should not last, such as a change of the voters that lacks spares.
 
 use std::time::Instant;
 
@@ -40,7 +44,7 @@ pub(crate) fn diagnose_lag(group: &Group, now: Instant) -> Option<Finding> {
     Some(Finding { kind, members: vec![name.clone()], problem, remedy: kind.remedy() })
 }
 
-/// Reports a change that cannot finish, or a `--voters` that a finished one has outdated.
+/// Reports a change of the number of voters that cannot finish, or a `--voters` that a finished one has outdated.
 pub(crate) fn diagnose(group: &Group, now: Instant) -> Option<Finding> {
     // A member that is catching up passes through earlier numbers.
     group.readiness(now).ok()?;
@@ -87,7 +91,8 @@ pub(crate) fn diagnose_seated_observer(group: &Group) -> Option<Finding> {
     Some(Finding::new(FindingKind::SeatedObserver, vec![name], problem))
 }
 
-/// Reports that this member would ignore the spares of a sole voter if it lost its disk.
+/// Reports that this member would ignore the spares of a sole voter if it lost its disk. `has_seed` is true if its
+/// `--leader` may lead to another member, through which it would find its group again.
 pub(crate) fn diagnose_lone_founder(group: &Group, has_seed: bool) -> Option<Finding> {
     let log = group.history().log();
     let me = group.me().id;

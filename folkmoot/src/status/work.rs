@@ -1,4 +1,8 @@
-//! What is wrong with a group's work (pure).
+//! The findings of `folkmoot doctor` about a group's *work*, which is what only its leader should do (pure).
+//!
+//! A group can have a leader and a quorum while its job runs nowhere, as when every host fails its check. Even one such
+//! host leaves the job with a standby fewer. The member judges the state of the work, and this module turns that into
+//! findings.
 
 use std::collections::BTreeMap;
 
@@ -30,6 +34,7 @@ pub(crate) fn diagnose(work: &WorkStatus) -> Vec<Finding> {
     stall.into_iter().chain(doubt).chain(faults).chain(mixed_commands(&work.members)).collect()
 }
 
+/// Reports that the members have different jobs, so that a failover would run another one.
 fn mixed_commands(members: &[MemberWork]) -> Option<Finding> {
     let mut by_program = BTreeMap::<_, Vec<_>>::new();
     for (program, member) in members.iter().filter_map(|member| Some((member.program.as_ref()?, member))) {
