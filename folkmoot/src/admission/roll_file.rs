@@ -51,9 +51,11 @@ pub(crate) fn read(path: &Path) -> Result<Option<KeptRoll>, RollFileError> {
 /// Stores a roll, unless the file has it already. Without a roll the file stays, because the roll may have ended by a
 /// mistake in the secret file, which may be undone.
 pub(crate) fn write(path: &Path, kept: Option<&KeptRoll>) -> Result<(), PrivateFileError> {
-    let Some(kept) = kept.filter(|kept| !read(path).is_ok_and(|stored| stored.as_ref() == Some(kept))) else {
+    let Some(kept) = kept else { return Ok(()) };
+    let is_stored = read(path).is_ok_and(|stored| stored.as_ref() == Some(kept));
+    if is_stored {
         return Ok(());
-    };
+    }
     let bytes = Zeroizing::new(overlay::encode(kept).expect("a roll is far shorter than a message may be"));
     let text = Zeroizing::new(format!("{COMMENT}{}\n", base32::encode(&bytes)));
     if fs::exists(path).unwrap_or(false) {

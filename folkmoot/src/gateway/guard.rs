@@ -59,7 +59,9 @@ impl Guard {
     fn count(&mut self, source: Source, now: Instant) {
         if self.wrong.len() == MAX_SOURCES && !self.wrong.contains_key(&source) {
             let earliest = self.wrong.iter().min_by_key(|(_, (since, _))| *since).map(|(source, _)| *source);
-            earliest.map(|earliest| self.wrong.remove(&earliest));
+            if let Some(earliest) = earliest {
+                self.wrong.remove(&earliest);
+            }
         }
         self.wrong.entry(source).or_insert((now, 0)).1 += 1;
     }

@@ -238,9 +238,17 @@ impl Gateway {
             Event::Renamed { id, .. } => Some(*id),
             _ => None,
         };
-        let members = self.seats.iter().filter(|(id, seat)| seat.client.name().is_some() && Some(**id) != but);
-        let full = members.filter(|(_, seat)| !seat.queue.push(frame.clone())).map(|(id, _)| *id);
-        for id in full.collect::<Vec<_>>() {
+        let mut too_slow = Vec::new();
+        for (id, seat) in &self.seats {
+            if seat.client.name().is_none() || Some(*id) == but {
+                continue;
+            }
+            let fits = seat.queue.push(frame.clone());
+            if !fits {
+                too_slow.push(*id);
+            }
+        }
+        for id in too_slow {
             self.give_up_on(id);
         }
         frame.len()
@@ -315,7 +323,9 @@ impl Gateway {
                 Some(Step::Token(token)) => {
                     let is_right = self.guard.handle_token(&token, seat.from.ip(), now);
                     let reply = seat.client.handle_token(is_right, now);
-                    reply.into_iter().for_each(|reply| _ = self.reply(id, reply));
+                    if let Some(reply) = reply {
+                        self.reply(id, reply);
+                    }
                 }
                 Some(Step::Reply(reply)) => _ = self.reply(id, reply),
                 Some(Step::Unnamed { asked, why, reply }) => {
@@ -344,7 +354,9 @@ impl Gateway {
             Request::List => self.lists.add(id),
             Request::Leave => {
                 let name = self.seats.get(&id).and_then(|seat| seat.client.name().cloned());
-                name.into_iter().for_each(|name| _ = self.reply(id, words::leaving(&name)));
+                if let Some(name) = name {
+                    self.reply(id, words::leaving(&name));
+                }
                 return self.remove(id, Unreachable::Left, "it left");
             }
         }
@@ -401,7 +413,9 @@ impl Gateway {
     /// group, and `detail` for the log.
     fn remove(&mut self, id: PeerId, why: Unreachable, detail: &str) {
         let Some(seat) = self.seats.remove(&id) else { return };
-        seat.due.map(|due| self.dues.remove(&(due, id)));
+        if let Some(due) = seat.due {
+            self.dues.remove(&(due, id));
+        }
         seat.other().closed(detail);
         if seat.client.is_known() {
             self.requests.push_back(GroupRequest::Drop(id, why));
@@ -413,7 +427,11 @@ impl Gateway {
         let Some(seat) = self.seats.get_mut(&id) else { return };
         let due = seat.client.poll_timeout().into_iter().chain(seat.client.next_step(now)).min();
         let before = std::mem::replace(&mut seat.due, due);
-        before.map(|before| self.dues.remove(&(before, id)));
-        self.dues.extend(due.map(|due| (due, id)));
+        if let Some(before) = before {
+            self.dues.remove(&(before, id));
+        }
+        if let Some(due) = due {
+            self.dues.insert((due, id));
+        }
     }
 }

@@ -80,7 +80,11 @@ pub(super) async fn serve(listener: PlainListener, users: Users, inputs: Sender<
 /// Returns false if there is none.
 fn make_room(open: &mut Open) -> bool {
     let ending = open.iter().find(|(_, (_, drain))| drain.has_ended()).map(|(number, _)| *number);
-    ending.and_then(|number| open.remove(&number)).map(|(stream, _)| stream.abort()).is_some()
+    let Some(number) = ending else { return false };
+    if let Some((stream, _)) = open.remove(&number) {
+        stream.abort();
+    }
+    true
 }
 
 /// Serves one client, from its first byte to its last.

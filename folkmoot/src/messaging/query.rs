@@ -159,18 +159,25 @@ impl Query {
     /// of those, which no index could skip.
     pub(crate) fn beyond(&self, page: &Page, most: usize) -> Option<Self> {
         let indexes = page.lines.iter().filter_map(|line| line.index);
-        let (next, unconfirmed) = if let Self::From(from, _) = self.base() {
+        if let Self::From(from, _) = self.base() {
             let last = page.lines.last()?;
-            let from = indexes.max().map_or(Some(*from), |index| Index::new(index.number().checked_add(1)?))?;
-            (Self::From(from, most), last.index.is_none().then_some(last))
-        } else {
-            let before = indexes.min();
-            (self.ending_at(before, most), before.is_none().then_some(page.lines.first()?))
-        };
-        Some(match unconfirmed {
-            Some(line) => Self::Beyond(line.message.id, next.into()),
-            None => next,
-        })
+            let next_index = match indexes.max() {
+                Some(index) => Index::new(index.number().checked_add(1)?)?,
+                None => *from,
+            };
+            let next = Self::From(next_index, most);
+            if last.index.is_none() {
+                return Some(Self::Beyond(last.message.id, next.into()));
+            }
+            return Some(next);
+        }
+        let first = page.lines.first()?;
+        let before = indexes.min();
+        let next = self.ending_at(before, most);
+        if before.is_none() {
+            return Some(Self::Beyond(first.message.id, next.into()));
+        }
+        Some(next)
     }
 }
 

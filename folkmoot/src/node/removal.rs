@@ -41,7 +41,8 @@ impl Node {
     pub async fn allow(&self, peer: PeerId) -> Result<(), AllowError> {
         // A laptop that a remover did not know has no ban, and lacks only its place on the roll.
         let is_known = self.call(move |cx| roll::known_members(cx.member).contains(&peer)).await;
-        if !(is_known.map_err(LeaderError::from)? && self.mesh.is_off_roll(peer)) {
+        let lacks_only_place = is_known.map_err(LeaderError::from)? && self.mesh.is_off_roll(peer);
+        if !lacks_only_place {
             let asked = self.ask_group(move |group, id, now| group.allow(id, peer, now));
             let Answer::Allowed(outcome) = asked.await.map_err(LeaderError::from)? else {
                 return Err(LeaderError::from(wrong_answer()).into());
@@ -96,8 +97,11 @@ impl Removals<'_> {
         }
         let is_done = is_repeated && mesh.is_off_roll(removed);
         let known = self.node.call(|cx| roll::known_members(cx.member)).await?;
-        if !(is_done || mesh.remove_from_roll(removed, known)) {
-            return Ok(None);
+        if !is_done {
+            let is_removed = mesh.remove_from_roll(removed, known);
+            if !is_removed {
+                return Ok(None);
+            }
         }
         let Some(mut unaware) = mesh.settle_roll().await else { return Ok(None) };
         let mut names: Vec<Name> = self

@@ -45,9 +45,11 @@ impl Check {
             ended.unwrap_or_else(|error| Err(format!("it could not run: {error}")))
         };
         // An error that comes at the deadline is reported as a timeout too.
-        let result =
-            runtime::timeout(limit, running).await.filter(|result| result.is_ok() || Instant::now() < deadline);
-        result.unwrap_or_else(|| Err(format!("it took longer than {limit:?}")))
+        match runtime::timeout(limit, running).await {
+            Some(Ok(())) => Ok(()),
+            Some(Err(error)) if Instant::now() < deadline => Err(error),
+            _ => Err(format!("it took longer than {limit:?}")),
+        }
     }
 }
 

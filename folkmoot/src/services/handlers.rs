@@ -190,8 +190,12 @@ impl Handlers {
             });
         };
         if may_block {
-            self.thread = self.thread.take().or_else(start_thread);
-            self.thread.as_ref().map(|thread| thread.unbounded_send(work.boxed()));
+            if self.thread.is_none() {
+                self.thread = start_thread();
+            }
+            if let Some(thread) = &self.thread {
+                let _ = thread.unbounded_send(work.boxed());
+            }
         } else {
             runtime::spawn_on_event_loop(work);
         }

@@ -135,7 +135,9 @@ impl Guards {
         let fence = Fence(lease.ballot);
         let notices = self.notices.clone();
         let guard = Arc::new(Guard { fence, term, failure: OnceLock::new(), notices });
-        self.waiting.drain(..).for_each(|caller| _ = caller.send(Leading(guard.clone())));
+        for caller in self.waiting.drain(..) {
+            let _ = caller.send(Leading(guard.clone()));
+        }
     }
 
     /// Moves the end of the guards to `to`, or ends them at once if that is `None`.
@@ -143,9 +145,13 @@ impl Guards {
     /// Returns false if they had lapsed before they could be extended. The program may have seen that and stopped, so
     /// they stay lapsed, and the member must give up this lease.
     pub(crate) fn extend(&mut self, to: Option<Instant>) -> bool {
-        if to.is_none() {
+        let Some(to) = to else {
             self.current = None;
+            return true;
+        };
+        match &self.current {
+            Some(grant) => grant.extend(to),
+            None => true,
         }
-        self.current.as_ref().zip(to).is_none_or(|(grant, to)| grant.extend(to))
     }
 }

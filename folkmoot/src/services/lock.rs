@@ -181,14 +181,26 @@ impl Locks {
         match event {
             LockEvent::Granted(token, until) => {
                 if let Some(caller) = self.waiting.remove(&request) {
-                    let _ =
-                        caller.send(Ok((Fence(token), self.held.entry(request).or_insert(Grant::new(until)).term())));
+                    let grant = self.held.entry(request).or_insert(Grant::new(until));
+                    let _ = caller.send(Ok((Fence(token), grant.term())));
                 }
             }
             // If the guard has lapsed meanwhile, its holder may have seen that, so it stays lapsed.
-            LockEvent::Extended(until) => _ = self.held.get(&request).map(|grant| grant.extend(until)),
-            LockEvent::Failed(error) => _ = self.waiting.remove(&request).map(|caller| caller.send(Err(error))),
-            LockEvent::Released(is_confirmed) => _ = self.releasing.remove(&request).map(|it| it.send(is_confirmed)),
+            LockEvent::Extended(until) => {
+                if let Some(grant) = self.held.get(&request) {
+                    grant.extend(until);
+                }
+            }
+            LockEvent::Failed(error) => {
+                if let Some(caller) = self.waiting.remove(&request) {
+                    let _ = caller.send(Err(error));
+                }
+            }
+            LockEvent::Released(is_confirmed) => {
+                if let Some(caller) = self.releasing.remove(&request) {
+                    let _ = caller.send(is_confirmed);
+                }
+            }
             // The lock is lost.
             _ => _ = self.held.remove(&request),
         }

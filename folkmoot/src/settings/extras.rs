@@ -134,13 +134,19 @@ impl Extras {
         setup.paging = self.paging.clone();
         setup.announces = self.announces;
         setup.is_headless = self.is_headless || self.is_unattended();
-        match self.voters {
-            _ if !CHECK_INTERVALS.contains(&setup.work.check_interval) => Err(StartError::CheckInterval),
-            _ if self.file_expiry.is_some_and(|age| age < MIN_KEEP.1) => Err(StartError::FileExpiry),
-            _ if self.stopping > MAX_STOPPING => Err(StartError::Stopping),
-            Some(_) if config.data_dir.is_none() => Err(StartError::NoDataDir),
-            _ => Ok(setup),
+        if !CHECK_INTERVALS.contains(&setup.work.check_interval) {
+            return Err(StartError::CheckInterval);
         }
+        if self.file_expiry.is_some_and(|age| age < MIN_KEEP.1) {
+            return Err(StartError::FileExpiry);
+        }
+        if self.stopping > MAX_STOPPING {
+            return Err(StartError::Stopping);
+        }
+        if self.voters.is_some() && config.data_dir.is_none() {
+            return Err(StartError::NoDataDir);
+        }
+        Ok(setup)
     }
 
     /// Checks the settings against what the data directory has kept.

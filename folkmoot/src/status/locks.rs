@@ -17,19 +17,16 @@ const LONG_QUEUE: usize = 200;
 
 /// Reports what keeps locks from beginning, or the members that cannot serve them.
 pub(crate) fn diagnose(LockStatus { begun, lacking, .. }: LockStatus) -> Option<Finding> {
-    let kind = FindingKind::LacksLocks;
+    if lacking.is_empty() {
+        return None;
+    }
     let names = lacking.iter().map(Name::as_str).collect::<Vec<_>>().join(", ");
-    let (problem, remedy) = match (begun, lacking.is_empty()) {
-        (_, true) => return None,
-        (false, false) => {
-            (format!("locks do not work yet, because these voters are absent or lack --locks: {names}"), kind.remedy())
-        }
-        (true, false) => (
-            format!("these members lack --locks, so they serve no locks and cannot replace a lost voter: {names}"),
-            kind.remedy(),
-        ),
+    let problem = if begun {
+        format!("these members lack --locks, so they serve no locks and cannot replace a lost voter: {names}")
+    } else {
+        format!("locks do not work yet, because these voters are absent or lack --locks: {names}")
     };
-    Some(Finding { kind, members: lacking, problem, remedy })
+    Some(Finding::new(FindingKind::LacksLocks, lacking, problem))
 }
 
 /// Reports the locks behind which callers pile up.

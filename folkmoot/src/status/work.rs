@@ -12,26 +12,27 @@ use super::finding::{Finding, FindingKind, list};
 
 /// Returns the findings about the work.
 pub(crate) fn diagnose(work: &WorkStatus) -> Vec<Finding> {
-    let why_stalled = if work.stalled { work.why.as_ref() } else { None };
-    let stall = why_stalled.map(|why| {
-        let troubled = work.members.iter().filter(|member| member.reason.is_some());
-        let problem = format!("no job or other work has run for over {} s: {why}", STALL_AFTER.as_secs());
-        Finding::new(FindingKind::WorkStalled, troubled.map(|member| member.name.clone()).collect(), problem)
-    });
-    let why_unproved = if work.unproved { work.why.as_ref() } else { None };
-    let doubt = why_unproved.map(|why| {
-        Finding::new(
-            FindingKind::WorkUnproved,
-            Vec::from_iter(work.at.clone()),
-            format!("the job is not known to work: {why}"),
-        )
-    });
-    let fault = |member: &MemberWork| {
-        let kind = if member.state == WorkState::Barred { FindingKind::Barred } else { FindingKind::Resting };
-        member.is_faulty.then(|| Finding::new(kind, vec![member.name.clone()], member.to_string()))
-    };
-    let faults = work.members.iter().filter_map(fault);
-    stall.into_iter().chain(doubt).chain(faults).chain(mixed_commands(&work.members)).collect()
+    let mut findings = Vec::new();
+    if let Some(why) = &work.why {
+        if work.stalled {
+            let troubled = work.members.iter().filter(|member| member.reason.is_some());
+            let names = troubled.map(|member| member.name.clone()).collect();
+            let problem = format!("no job or other work has run for over {} s: {why}", STALL_AFTER.as_secs());
+            findings.push(Finding::new(FindingKind::WorkStalled, names, problem));
+        }
+        if work.unproved {
+            let problem = format!("the job is not known to work: {why}");
+            findings.push(Finding::new(FindingKind::WorkUnproved, Vec::from_iter(work.at.clone()), problem));
+        }
+    }
+    for member in &work.members {
+        if member.is_faulty {
+            let kind = if member.state == WorkState::Barred { FindingKind::Barred } else { FindingKind::Resting };
+            findings.push(Finding::new(kind, vec![member.name.clone()], member.to_string()));
+        }
+    }
+    findings.extend(mixed_commands(&work.members));
+    findings
 }
 
 /// Reports that the members have different jobs, so that a failover would run another one.

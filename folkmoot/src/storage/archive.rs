@@ -17,7 +17,7 @@
 
 use futures::FutureExt as _;
 use futures::future::{BoxFuture, ready};
-use group::{Group, HistoryError, HistoryQuery, Line, Page, Pattern, Searchable, TextFilter, Timestamp, own_entry};
+use group::{Group, HistoryError, HistoryQuery, Line, Page, Pattern, TextFilter, Timestamp, own_entry};
 use history::{Entry, Index, MessageId};
 use overlay::PeerId;
 use store::Store;
@@ -38,29 +38,27 @@ impl Archive<'_> {
         filter: Option<TextFilter>,
         group: &Group,
     ) -> BoxFuture<'static, Result<Page, HistoryError>> {
-        let (query, (memory, last), older) = match query {
+        match query {
             Query::Last(most) => {
                 let query = HistoryQuery::Last(most);
-                (query.clone(), group.lines_in_memory(&query), self.0.lines(None, most.max(1)).boxed())
+                let (memory, last) = group.lines_in_memory(&query);
+                join(query, memory, last, self.0.lines(None, most.max(1)))
             }
             Query::From(from, most) => {
                 let query = HistoryQuery::From(from, most);
-                (query.clone(), group.lines_in_memory(&query), self.0.lines(Some(from), most.max(1)).boxed())
+                let (memory, last) = group.lines_in_memory(&query);
+                join(query, memory, last, self.0.lines(Some(from), most.max(1)))
             }
             Query::Before(before, most) => {
-                let older = self.0.lines_before(before, most.max(1)).boxed();
-                (HistoryQuery::Last(most), group.lines_before(before, most), older)
+                let older = self.0.lines_before(before, most.max(1));
+                let (memory, last) = group.lines_before(before, most);
+                join(HistoryQuery::Last(most), memory, last, older)
             }
-            Query::Search(words, most, before) => {
-                return self.search(Pattern::words(&words), filter, most, before, group);
-            }
-            Query::Matching(query, most, before) => {
-                return self.search(Pattern::parse(&query), filter, most, before, group);
-            }
+            Query::Search(words, most, before) => self.search(Pattern::words(&words), filter, most, before, group),
+            Query::Matching(query, most, before) => self.search(Pattern::parse(&query), filter, most, before, group),
             // The caller has dealt with the message beyond which the query continues, so only the inner query is left.
-            Query::Beyond(_, query) => return self.lines(*query, filter, group),
-        };
-        async move { Ok(pages::page(&query, memory, last, older.await?)) }.boxed()
+            Query::Beyond(_, query) => self.lines(*query, filter, group),
+        }
     }
 
     /// Looks up a message by its id. The flag is true if a user wrote it rather than a member.
@@ -109,7 +107,10 @@ impl Archive<'_> {
             Ok(pattern) => pattern.within(filter),
             Err(invalid) => return ready(Err(invalid)).boxed(),
         };
-        let recent = before.into_iter().fold(group.searchable(), Searchable::before);
+        let mut recent = group.searchable();
+        if let Some(before) = before {
+            recent = recent.before(before);
+        }
         // A merge can leave messages on this disk that are not in the history. These *stranded* messages have no index
         // by which a later page could reach them, so they come with the first page.
         let has_stranded = before.is_none() && self.0.displaced().1.stranded > 0;
@@ -145,4 +146,15 @@ impl Archive<'_> {
             Ok(pages::entries(most, memory, last, found, reached))
         }
     }
+}
+
+/// Waits for the `older` messages from the disk, and joins them with the `last` ones from memory, which begins at the
+/// index `memory`.
+fn join(
+    query: HistoryQuery,
+    memory: u64,
+    last: Page,
+    older: impl Future<Output = Result<Page, HistoryError>> + Send + 'static,
+) -> BoxFuture<'static, Result<Page, HistoryError>> {
+    async move { Ok(pages::page(&query, memory, last, older.await?)) }.boxed()
 }

@@ -130,9 +130,12 @@ impl Storage {
                     self.flush();
                 }
                 // The write may carry a confirmed index, which then needs no flush of its own.
-                let mark = |op: &Op<PeerId>| if let Op::Decided(index) = op { Some(*index) } else { None };
+                for op in &write.ops {
+                    if let Op::Decided(index) = op {
+                        self.marked = *index;
+                    }
+                }
                 self.ticket = write.ticket;
-                self.marked = write.ops.iter().rev().find_map(mark).unwrap_or(self.marked);
                 self.unmarked = None;
                 self.submit(Batch::from(write));
             }
@@ -199,7 +202,9 @@ impl Storage {
                 // Dropping the future cancels nothing. The records go with the next batch, so an empty one follows.
                 drop(self.store.save_records(records));
                 self.submit(Batch::default());
-                self.vital_at = is_vital.then(Instant::now).or(self.vital_at);
+                if is_vital {
+                    self.vital_at = Some(Instant::now());
+                }
             }
         }
     }
@@ -261,7 +266,8 @@ impl Storage {
     /// Writes what nobody waits for, if it is due: unconfirmed messages, the confirmed index, and a changed roster (the
     /// leader's list of members). A new roster is due at once, and takes the rest along.
     pub(crate) fn write_behind(&mut self, group: &Group, now: Instant) {
-        self.unmarked = Some(group.confirmed()).filter(|confirmed| *confirmed != self.marked);
+        let confirmed = group.confirmed();
+        self.unmarked = if confirmed == self.marked { None } else { Some(confirmed) };
         if self.unmarked.is_some() {
             self.flush_at.get_or_insert(now + FLUSH_AFTER);
         }
@@ -285,7 +291,9 @@ impl Storage {
     /// Returns true if a leaving member should wait for the disk, even if that is slow. Otherwise a once-key could be
     /// used up unnoticed, or a retracted text could stay on the disk. A disk that has failed is not waited for.
     pub(crate) fn delays_exit(&mut self, is_erasing: bool) -> bool {
-        self.vital_at = self.vital_at.filter(|at| !self.has_written(*at));
+        if self.vital_at.is_some_and(|at| self.has_written(at)) {
+            self.vital_at = None;
+        }
         (self.vital_at.is_some() || is_erasing) && self.trouble.is_none()
     }
 
@@ -317,9 +325,14 @@ impl Storage {
     /// *salvaging*. The store's counts are as of the confirmed index on the disk, so they are final only once that has
     /// reached the index at which the salvage ended.
     pub(crate) fn salvaged(&mut self, group: &Group) -> Option<Displaced> {
-        self.salvaged_at = if group.is_salvaging() { None } else { self.salvaged_at.or(Some(group.confirmed())) };
+        if group.is_salvaging() {
+            self.salvaged_at = None;
+            return None;
+        }
+        let salvaged_at = *self.salvaged_at.get_or_insert(group.confirmed());
         let (marked, counts) = self.store.displaced();
-        (self.salvaged_at? <= marked && counts != Displaced::default()).then_some(counts)
+        let is_final = salvaged_at <= marked;
+        if is_final && counts != Displaced::default() { Some(counts) } else { None }
     }
 
     /// Takes all steps of an erasure, for a member that has stopped running jobs. If the disk fails, the member's next

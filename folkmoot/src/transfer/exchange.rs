@@ -144,7 +144,11 @@ impl Exchange {
     pub(crate) fn handle_peer(&self, peer: PeerId, is_reachable: bool) {
         let mut state = self.state();
         state.waiting.retain(|_, (asked, _)| *asked != peer);
-        _ = if is_reachable { state.peers.insert(peer) } else { state.peers.remove(&peer) };
+        if is_reachable {
+            state.peers.insert(peer);
+        } else {
+            state.peers.remove(&peer);
+        }
     }
 
     /// Queues a peer's request, or passes its answer to the caller. An answer counts only from the peer that was asked.
@@ -154,8 +158,12 @@ impl Exchange {
             let _ = requests.try_send(Asked { from, number, content });
         } else if tag == TAG_ANSWER {
             let waiting = &mut self.state().waiting;
-            if waiting.get(&number).is_some_and(|(asked, _)| *asked == from) {
-                waiting.remove(&number).into_iter().for_each(|(_, reply)| _ = reply.send(content.clone()));
+            let was_asked = waiting.get(&number).is_some_and(|(asked, _)| *asked == from);
+            if !was_asked {
+                return;
+            }
+            if let Some((_, reply)) = waiting.remove(&number) {
+                let _ = reply.send(content);
             }
         }
     }

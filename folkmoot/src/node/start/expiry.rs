@@ -61,12 +61,17 @@ async fn run(expiry: Option<Duration>, trims_log: bool, driver: Handle, files: W
         runtime::sleep(expiry.map_or(INTERVAL, |age| INTERVAL.min(age / 4))).await;
         let gap = driver.call(Gap::of).await.ok()?;
         let files = files.upgrade()?;
-        expiry.into_iter().for_each(|age| files.expire_older_than(age));
+        if let Some(age) = expiry {
+            files.expire_older_than(age);
+        }
         // Trimming the log deletes the files of what it trims. A snapshot from a peer skips old entries too, and after
         // one interval the disk has it.
         let is_settled = gap == seen && !gap.is_filling;
-        if trims_log && is_settled && Some(gap) != swept && sweep(&driver, &files).await.is_ok() {
-            swept = Some(gap);
+        if trims_log && is_settled && Some(gap) != swept {
+            let outcome = sweep(&driver, &files).await;
+            if outcome.is_ok() {
+                swept = Some(gap);
+            }
         }
         seen = gap;
     }

@@ -60,14 +60,17 @@ pub(crate) async fn follow(
     report: &(dyn Fn(&Obstacle, &str) + Send + Sync),
 ) -> Infallible {
     let mut machines: BTreeMap<_, Vec<SocketAddr>> = addresses.iter().map(|at| (at.clone(), Vec::new())).collect();
-    let mut extra = ExtraSeeds(mesh, BTreeSet::new());
+    let mut extra = ExtraSeeds { mesh, dialled: BTreeSet::new() };
     let mut resolve_at = Instant::now();
-    let mut seen = (None, Instant::now());
+    let mut seen = None;
+    let mut seen_since = Instant::now();
     let mut reported = None;
     loop {
         if dials_all && resolve_at <= Instant::now() {
             join_all(machines.iter_mut().map(|(name, known)| resolve(name, known))).await;
-            machines.values().flatten().map(|socket| Address::from(*socket)).for_each(|at| extra.add(at, addresses));
+            for socket in machines.values().flatten() {
+                extra.add(Address::from(*socket), addresses);
+            }
             resolve_at = Instant::now() + RESOLVE_INTERVAL;
         }
         let machines = machines.clone();
@@ -81,10 +84,13 @@ pub(crate) async fn follow(
         let is_count = matches!(obstacle, Some((_, Obstacle::Count { .. })));
         let patience = if is_count { REPORT_COUNT_AFTER } else { REPORT_AFTER };
         // An obstacle is reported once, and only after it has stayed the same for a while.
-        if obstacle != seen.0 {
-            seen = (obstacle, Instant::now());
-        } else if obstacle != reported && patience <= seen.1.elapsed() {
-            obstacle.iter().for_each(|(text, obstacle)| report(obstacle, text));
+        if obstacle != seen {
+            seen = obstacle;
+            seen_since = Instant::now();
+        } else if obstacle != reported && patience <= seen_since.elapsed() {
+            if let Some((text, obstacle)) = &obstacle {
+                report(obstacle, text);
+            }
             reported = obstacle;
         }
         runtime::sleep(if dials_all { SAMPLE_INTERVAL } else { JOINING_INTERVAL }).await;
@@ -94,17 +100,18 @@ pub(crate) async fn follow(
 /// Describes an obstacle. For absent members it adds where their names lead, and what has become of the last dial.
 fn explain(obstacle: &Obstacle, machines: &BTreeMap<Address, Vec<SocketAddr>>, cx: &Context<'_>) -> String {
     let (Obstacle::Absent(absent) | Obstacle::NoGroup(absent)) = obstacle else { return obstacle.to_string() };
-    let cause = |(name, sockets): (&Address, &Vec<SocketAddr>)| {
+    let mut text = obstacle.to_string();
+    for (name, sockets) in machines {
         if !absent.contains(name) {
-            return None;
+            continue;
         }
-        let error = cx.monitor.seed_error(name)?;
+        let Some(error) = cx.monitor.seed_error(name) else { continue };
         let sockets: Vec<_> = sockets.iter().map(SocketAddr::to_string).filter(|at| at != name.as_str()).collect();
         let resolved =
             if sockets.is_empty() { String::new() } else { format!(", which is {} here", sockets.join(" or ")) };
-        Some(format!("; {name}{resolved}: {error}"))
-    };
-    obstacle.to_string() + &machines.iter().filter_map(cause).collect::<String>()
+        text += &format!("; {name}{resolved}: {error}");
+    }
+    text
 }
 
 /// Looks up a name. If that fails, the earlier answer stands.
@@ -127,27 +134,40 @@ fn listed(name: &Address, sockets: &[SocketAddr], cx: &Context<'_>) -> Vec<(Addr
         let of_family = sockets.iter().filter(|socket| socket.is_ipv4() == is_v4);
         of_family.map(|socket| peer_at(&(*socket).into())).collect::<Vec<_>>()
     };
-    let peers =
-        [family(false), family(true)].into_iter().max_by_key(|peers| (peers.iter().flatten().count(), peers.len()));
+    let score = |peers: &[Option<PeerId>]| (peers.iter().flatten().count(), peers.len());
+    let ipv6 = family(false);
+    let ipv4 = family(true);
+    let mut peers = if score(&ipv6) > score(&ipv4) { ipv6 } else { ipv4 };
     // A name that has not been looked up counts as one machine.
-    let peers = peers.filter(|peers| !peers.is_empty()).unwrap_or_else(|| vec![peer_at(name)]);
+    if peers.is_empty() {
+        peers.push(peer_at(name));
+    }
     peers.into_iter().map(|peer| (name.clone(), peer)).collect()
 }
 
 /// The addresses that are dialled only because a name leads to them. Dropping this stops those dials.
-struct ExtraSeeds<'a>(&'a Mesh, BTreeSet<Address>);
+struct ExtraSeeds<'a> {
+    mesh: &'a Mesh,
+    dialled: BTreeSet<Address>,
+}
 
 impl ExtraSeeds<'_> {
     /// Dials an address, unless it is among the `given` seeds, which must stay when this is dropped.
     fn add(&mut self, address: Address, given: &[Address]) {
-        if !given.contains(&address) && self.1.insert(address.clone()) {
-            self.0.add_seed(address);
+        if given.contains(&address) {
+            return;
+        }
+        let is_new = self.dialled.insert(address.clone());
+        if is_new {
+            self.mesh.add_seed(address);
         }
     }
 }
 
 impl Drop for ExtraSeeds<'_> {
     fn drop(&mut self) {
-        self.1.iter().for_each(|address| self.0.remove_seed(address));
+        for address in &self.dialled {
+            self.mesh.remove_seed(address);
+        }
     }
 }

@@ -38,8 +38,12 @@ impl Served {
     /// Makes a snapshot the latest, and returns its description. The one before stays if a peer is fetching it.
     pub(super) fn replace(&mut self, state: StateFile) -> Snapshot {
         let snapshot = Snapshot { position: state.position(), size: state.size() };
-        let is_asked_for = |before: &StateFile| self.asked.is_some_and(|(position, _)| position == before.position());
-        self.replaced = self.latest.replace(state).filter(is_asked_for).or(self.replaced.take());
+        let before = self.latest.replace(state);
+        if let Some(before) = before
+            && self.asked.is_some_and(|(position, _)| position == before.position())
+        {
+            self.replaced = Some(before);
+        }
         snapshot
     }
 
@@ -54,7 +58,8 @@ impl Served {
 
     /// Frees the disk space of a replaced snapshot that nobody asks for any more.
     pub(super) fn review(&mut self, now: Instant) {
-        if self.asked.take_if(|(_, until)| *until <= now).is_some() {
+        if self.asked.is_some_and(|(_, until)| until <= now) {
+            self.asked = None;
             self.replaced = None;
         }
     }

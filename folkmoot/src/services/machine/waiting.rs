@@ -65,7 +65,9 @@ impl<M: StateMachine> Waiting<M> {
 
     /// Gives an entry's output to its caller, if that waits at this member.
     pub(super) fn handle_applied(&mut self, id: MessageId, output: M::Output) {
-        self.writes.remove(&id).map(|(_, reply)| reply.send(Ok(output)));
+        if let Some((_, reply)) = self.writes.remove(&id) {
+            let _ = reply.send(Ok(output));
+        }
     }
 
     /// Answers a read at once if the state has `reached` its index, and otherwise keeps it.
@@ -79,11 +81,17 @@ impl<M: StateMachine> Waiting<M> {
 
     /// Answers the reads that the state has reached, and the callers whose time is over.
     pub(super) fn review(&mut self, (state, reached): (&M, u64), now: Instant) {
-        while let Some(&(_, index, _)) =
-            self.reads.front().filter(|(until, index, _)| *index <= reached || *until <= now)
-        {
-            let answer = if index <= reached { Ok((state, reached)) } else { Err(Unavailable::Behind) };
-            self.reads.pop_front().into_iter().for_each(|(.., query)| (query.0)(answer));
+        while let Some(&(until, index, _)) = self.reads.front() {
+            let answer = if index <= reached {
+                Ok((state, reached))
+            } else if until <= now {
+                Err(Unavailable::Behind)
+            } else {
+                break;
+            };
+            if let Some((_, _, query)) = self.reads.pop_front() {
+                (query.0)(answer);
+            }
         }
         // An entry that was sent may still be applied later, so its outcome is unknown.
         while let Some(first) = self.writes.first_entry().filter(|first| first.get().0 <= now) {

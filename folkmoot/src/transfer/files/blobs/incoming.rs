@@ -133,7 +133,8 @@ impl Drop for Incoming<'_> {
         state.used -= self.reserved;
         state.unwritten -= self.unwritten;
         // A file that was withdrawn meanwhile leaves nothing behind. Any other copy may leave a part to resume.
-        if state.incoming.remove(&self.name) == Some(false) && !state.held.contains_key(&self.name) {
+        let was_withdrawn = state.incoming.remove(&self.name) == Some(false);
+        if was_withdrawn && !state.held.contains_key(&self.name) {
             state.doomed.insert(self.name);
             drop(state);
             self.blobs.delete_doomed();

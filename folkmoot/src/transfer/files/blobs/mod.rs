@@ -217,7 +217,8 @@ impl BlobStore {
     pub(super) fn begin(&self, size: u64, copy: Option<FileId>) -> Result<Incoming<'_>, FileError> {
         let name = copy.unwrap_or_else(|| FileId(rand::random()));
         let reserved = charge(size);
-        if !self.check_room(size)?.reserve(name, reserved) {
+        let is_reserved = self.check_room(size)?.reserve(name, reserved);
+        if !is_reserved {
             return Err(FileError::Source(io::Error::other("it is being copied here already")));
         }
         if let Some(directory) = &self.directory {
@@ -242,12 +243,20 @@ impl BlobStore {
         let held = state.held.remove(&id);
         state.used -= held.as_ref().map_or(0, |held| charge(held.size()));
         state.incoming.entry(id).and_modify(|is_wanted| *is_wanted = false);
-        let is_marked = if has_expired { state.expired.insert(id) } else { state.expired.remove(&id) };
-        let is_marked = state.extra.remove(&id).is_some() || is_marked;
-        let is_on_disk =
-            self.has_disk() && (state.parts.remove(&id) | state.damaged.remove(&id) | held.is_some() | is_marked);
+        let changes_marker = if has_expired { state.expired.insert(id) } else { state.expired.remove(&id) };
+        let was_extra = state.extra.remove(&id).is_some();
+        if !self.has_disk() {
+            return false;
+        }
+        let had_part = state.parts.remove(&id);
+        let was_damaged = state.damaged.remove(&id);
+        let changes_disk = held.is_some() || had_part || was_damaged || was_extra || changes_marker;
+        if !changes_disk {
+            return false;
+        }
+        let is_newly_doomed = state.doomed.insert(id);
         // If other files are doomed already, somebody is about to delete them, and takes this one along.
-        is_on_disk && state.doomed.insert(id) && state.doomed.len() == 1
+        is_newly_doomed && state.doomed.len() == 1
     }
 
     /// Marks a file that this member lacks as expired.
@@ -271,11 +280,13 @@ impl BlobStore {
                 fs::remove_file(path(".expired"))
             };
             // The same file may be on its way in again, and then its part is in use.
-            let part = (!self.state().incoming.contains_key(&id)).then_some(".part");
-            ["", ".manifest", ".damaged", ".extra"]
-                .into_iter()
-                .chain(part)
-                .for_each(|suffix| _ = fs::remove_file(path(suffix)));
+            let is_incoming = self.state().incoming.contains_key(&id);
+            for suffix in ["", ".manifest", ".damaged", ".extra"] {
+                let _ = fs::remove_file(path(suffix));
+            }
+            if !is_incoming {
+                let _ = fs::remove_file(path(".part"));
+            }
         }
     }
 
@@ -286,11 +297,14 @@ impl BlobStore {
         let quota = self.quota;
         // Extra copies give way, so their room counts as free.
         let free = quota.saturating_sub(state.used.saturating_sub(state.extra_bytes()));
-        match wanted {
-            _ if wanted > MAX_FILE_BYTES => Err(FileError::TooLarge(wanted)),
-            _ if charge(wanted) > free => Err(FileError::Quota { wanted, free, quota, has_disk: self.has_disk() }),
-            _ => self.check_reserve(state.unwritten + charge(wanted)).map(|()| state),
+        if wanted > MAX_FILE_BYTES {
+            return Err(FileError::TooLarge(wanted));
         }
+        if charge(wanted) > free {
+            return Err(FileError::Quota { wanted, free, quota, has_disk: self.has_disk() });
+        }
+        self.check_reserve(state.unwritten + charge(wanted))?;
+        Ok(state)
     }
 
     /// Deletes what earlier transfers left unfinished, since the quota does not count it.
