@@ -409,7 +409,8 @@ impl Driver {
                 storage.push(Job::Delete(expired));
             }
             Done::Deleted(is_deleted) => member.handle_deleted(is_deleted, now),
-            Done::Erasing(erasure) => storage.push(Job::Erase { erasure, flushed: now.instant }),
+            // The store times its writes on a clock that stands still while the host sleeps, unlike `now`.
+            Done::Erasing(erasure) => storage.push(Job::Erase { erasure, flushed: Instant::now() }),
             Done::Erased(is_done) => member.handle_erased(is_done, now),
             Done::Flushed { barrier, is_stored } => member.handle_flushed(barrier, is_stored, now),
             Done::Nothing => {}
