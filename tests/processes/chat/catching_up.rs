@@ -10,6 +10,7 @@ const NEEDLE: &str = "the door code is 4711";
 const WARNING: &str = "still catching up";
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn the_latest_messages_come_at_once_with_a_warning_and_other_reads_wait() {
     let (mesh, link) = returning_member();
     let cy = mesh.peer("cy");

@@ -25,23 +25,17 @@ const NAMES: [&str; 5] = ["Alice", "Bob", "Carol", "Dave", "Erin"];
 const REFERENCE: &str = r"(#\d+|%[a-z]{6})";
 
 #[test]
-fn the_whole_chat_works_after_one_of_five_members_dies() {
-    survivors_search_reply_react_and_edit(1);
-}
-
-#[test]
-fn the_whole_chat_works_after_two_of_five_members_die() {
-    survivors_search_reply_react_and_edit(2);
-}
-
-#[test]
 fn the_whole_chat_works_after_three_of_five_members_die() {
     survivors_search_reply_react_and_edit(3);
 }
 
 #[test]
-fn the_whole_chat_works_after_four_of_five_members_die() {
-    survivors_search_reply_react_and_edit(4);
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
+fn the_whole_chat_works_after_any_other_number_of_five_members_die() {
+    // Linux gives each terminal as much processor time as all other tests together, so these groups take turns.
+    for deaths in [1, 2, 4] {
+        survivors_search_reply_react_and_edit(deaths);
+    }
 }
 
 #[test]
@@ -244,9 +238,13 @@ fn without_carol(home: &Path) -> Cluster {
 }
 
 fn say_all(speaker: &Peer, numbers: Range<u64>) {
-    let last = numbers.end - 1;
-    numbers.for_each(|number| speaker.tell(json!({"do": "say", "text": format!("line {number}")})));
-    speaker.hears(&format!("line {last}"));
+    for number in numbers.clone() {
+        speaker.tell(json!({"do": "say", "text": format!("line {number}")}));
+    }
+    // One wait for all of them would be a test of speed.
+    for number in numbers {
+        speaker.hears(&format!("line {number}"));
+    }
 }
 
 /// Leaves two messages with one handle in Alice's data directory. Carol dies before the second can be confirmed.
