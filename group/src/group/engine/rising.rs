@@ -166,11 +166,14 @@ impl Engine {
             return obstacles;
         }
         for (peer, name) in self.auto_upgrade.doubtful() {
-            if !peers.reaches(peer) && !self.members.presence().is_here(peer) {
+            // A member that returns is in reach before its hello shows its version, and is not in the roster until then.
+            let is_here = peers.reaches(peer) || self.members.presence().is_here(peer);
+            if !is_here || !self.layers.versions.has_hello(peer) {
                 obstacles.unheard.push(self.name_to_remove(peer, name));
             }
         }
         obstacles.unheard.sort();
+        obstacles.unheard.dedup();
         obstacles
     }
 

@@ -102,6 +102,23 @@ fn an_older_member_holds_the_group_back_while_it_is_here_or_away_until_it_is_upg
 }
 
 #[test]
+fn an_older_member_that_returns_holds_the_group_back_even_before_its_hello_arrives() {
+    let (mut net, alice, bob) = settled();
+    let carol = start(&mut net, "carol", "0.1.6", Disk::Present, &[alice]);
+    let now = net.now;
+    net.minds.get_mut(&carol).unwrap().group.leave(now);
+    net.run_outputs(carol);
+    net.run(3_000);
+    let carol = stop(&mut net, carol);
+    want(&mut net, alice);
+
+    net.hellos.insert(carol.id, None);
+    net.start_run(PeerInfo { incarnation: Incarnation(2), ..carol }, &[alice]);
+    net.run(1_500);
+    assert_eq!([level(&net, alice), level(&net, bob)], [1, 1]);
+}
+
+#[test]
 fn a_newcomer_learns_the_versions_of_members_that_it_has_never_met() {
     for (version, expected) in [("0.1.6", 1), ("0.2.0", 4)] {
         let (mut net, alice, _) = settled();
