@@ -6,8 +6,8 @@ import time
 from dataclasses import dataclass
 
 from harness.launcher import Member, Site, until
+from harness.namespaces import Host, Network
 
-from .namespaces import Host, Network
 from .networks import TEXT_BYTES, group, join
 
 LINK_KBITS = 2000

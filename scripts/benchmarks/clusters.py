@@ -14,10 +14,10 @@ from http.client import HTTPConnection
 from itertools import pairwise
 from pathlib import Path
 
+from harness.disk import Disk
 from harness.launcher import Event, Process, until
+from harness.namespaces import Network
 
-from .disk import Disk
-from .namespaces import Network
 from .networks import ETCD_LEADER, leader_changes
 from .options import NODE
 from .services import journaled

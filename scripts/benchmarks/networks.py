@@ -13,8 +13,8 @@ from collections.abc import Sequence
 from functools import partial
 
 from harness.launcher import Member, Process, Site, until
+from harness.namespaces import Host, Network
 
-from .namespaces import Host, Network
 from .options import NODE, parse, require
 
 # In seconds, for a reunion and for a catch-up.

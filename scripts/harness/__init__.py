@@ -1,1 +1,1 @@
-"""What the benchmarks, recordings and campaigns share: starting members, and finding the releases."""
+"""What the benchmarks, recordings and campaigns share: members, slow disks, networks and the list of releases."""

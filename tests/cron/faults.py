@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from functools import partial
 
-from benchmarks.disk import Disk
+from harness.disk import Disk
 
 # The first partition is total and outlasts a claim, so that every seed has missed runs.
 OUTAGE_SECONDS = 15

@@ -11,8 +11,8 @@ import time
 from contextlib import suppress
 from pathlib import Path
 
-from benchmarks.namespaces import Network
 from harness.launcher import PATIENCE, Process, Site, until
+from harness.namespaces import Network
 
 NAMES = ("alpha", "beta", "gamma")
 
