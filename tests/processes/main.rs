@@ -1,7 +1,6 @@
 //! Tests of real processes, in one binary so that they link once and wait side by side.
 
 mod admission;
-mod bench;
 mod chat;
 #[path = "../documents/mod.rs"]
 mod documents;

@@ -24,7 +24,6 @@
 //! The harness panics where a test would. Its messages name the peer, and the event that did not come.
 
 mod bell;
-pub mod bench;
 pub mod browser;
 mod cases;
 pub mod client;

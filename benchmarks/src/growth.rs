@@ -5,14 +5,14 @@ use std::time::Duration;
 
 use rustix::process::Signal;
 
-use super::clock::now_ns;
-use super::compare::{Results, in_turn};
-use super::failover::milliseconds;
-use super::fleet::{Fleet, MEMBERS, Missing, TRIAL};
-use super::footprint::{self, Idle};
-use super::options::Options;
-use super::side::Side;
-use super::table::Row;
+use crate::clock::now_ns;
+use crate::compare::{Results, in_turn};
+use crate::failover::milliseconds;
+use crate::fleet::{Fleet, MEMBERS, Missing, TRIAL};
+use crate::footprint::{self, Idle};
+use crate::options::Options;
+use crate::side::Side;
+use crate::table::Row;
 
 /// The sizes of the groups. The benchmark compares the others with the first.
 const SIZES: [u16; 6] = [MEMBERS, 10, 30, 50, 100, 200];

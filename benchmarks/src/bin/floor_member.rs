@@ -1,10 +1,10 @@
 //! A member that does the least: `floor_member [--sealed] ID N BASEPORT [DIRECTORY]`. See
-//! [`mesh_tests::bench::contract`].
+//! [`benchmarks::contract`].
 
 use std::process::ExitCode;
 
-use mesh_tests::bench::contract::Place;
-use mesh_tests::bench::floor;
+use benchmarks::contract::Place;
+use benchmarks::floor;
 
 fn main() -> ExitCode {
     let mut arguments = std::env::args().skip(1).peekable();

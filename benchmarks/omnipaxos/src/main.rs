@@ -1,6 +1,6 @@
 //! A member of the benchmarks that orders its messages with OmniPaxos, in memory and without encryption.
 
-#[path = "../../../tests/src/bench"]
+#[path = "../../src"]
 #[expect(dead_code, reason = "the benchmark's own members use the rest")]
 mod bench {
     pub mod clock;

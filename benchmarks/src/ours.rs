@@ -8,11 +8,11 @@ use folkmoot::{Address, Config, Event, Events, Index, Node, PeerId, Status, runt
 use futures::channel::oneshot;
 use futures::{FutureExt as _, StreamExt as _, TryStreamExt as _, stream};
 
-use super::clock::now_ns;
-use super::contract::{Go, Header, Kind, Place, member_of};
-use super::orders::{self, Sender};
-use super::report::Report;
-use super::tally::Tally;
+use crate::clock::now_ns;
+use crate::contract::{Go, Header, Kind, Place, member_of};
+use crate::orders::{self, Sender};
+use crate::report::Report;
+use crate::tally::Tally;
 
 /// The number of lines of a flood that go to the member in one call. A few such calls are on their way at once.
 const SAID_TOGETHER: usize = 128;

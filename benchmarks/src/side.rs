@@ -4,7 +4,7 @@ use std::env;
 use std::path::PathBuf;
 use std::process::Command;
 
-use super::contract::Kind;
+use crate::contract::Kind;
 
 /// A program whose members are measured.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -2,12 +2,12 @@
 
 use rustix::process::Signal;
 
-use super::compare::in_turn;
-use super::fleet::{Fleet, MEMBERS, Missing, PATIENCE};
-use super::options::Options;
-use super::report::Report;
-use super::side::Side;
-use super::table::Row;
+use crate::compare::in_turn;
+use crate::fleet::{Fleet, MEMBERS, Missing, PATIENCE};
+use crate::options::Options;
+use crate::report::Report;
+use crate::side::Side;
+use crate::table::Row;
 
 /// The default time for which members bear the silence of their leader, in milliseconds.
 const TIMEOUT: f64 = 1000.0;

@@ -6,15 +6,15 @@ use std::time::Duration;
 
 use history::LogConfig;
 
-use super::compare::{Fleets, Results};
-use super::contract::Kind;
-use super::fleet::Missing;
-use super::footprint::{self, Idle};
-use super::hash;
-use super::options::Options;
-use super::side::Side;
-use super::table::{Row, median};
-use super::traffic::{self, Flood, Load, Pattern};
+use crate::compare::{Fleets, Results};
+use crate::contract::Kind;
+use crate::fleet::Missing;
+use crate::footprint::{self, Idle};
+use crate::hash;
+use crate::options::Options;
+use crate::side::Side;
+use crate::table::{Row, median};
+use crate::traffic::{self, Flood, Load, Pattern};
 
 /// The number of messages a second at which the benchmark measures latencies.
 const RATE: u32 = 1000;

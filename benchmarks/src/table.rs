@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde_json::{Map, Value, json};
 
-use super::machine::Processor;
+use crate::machine::Processor;
 
 /// One row, with a number for each run.
 #[derive(Clone, Debug)]

@@ -4,16 +4,14 @@ use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use mesh_tests::{Bell, Process, ports};
 use rustix::process::Signal;
 
-use super::clock::now_ns;
-use super::contract::Go;
-use super::footprint;
-use super::report::Report;
-use super::side::Side;
-use crate::bell::Bell;
-use crate::ports;
-use crate::process::Process;
+use crate::clock::now_ns;
+use crate::contract::Go;
+use crate::footprint;
+use crate::report::Report;
+use crate::side::Side;
 
 /// The longest time for a step that has no limit of its own.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(20);

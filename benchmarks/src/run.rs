@@ -3,10 +3,10 @@
 use std::process::ExitCode;
 use std::time::Instant;
 
-use super::machine::{self, Processor};
-use super::options::{self, Options, Rows, USAGE, Wanted};
-use super::table::{Row, Table};
-use super::{failover, growth, history, rows};
+use crate::machine::{self, Processor};
+use crate::options::{self, Options, Rows, USAGE, Wanted};
+use crate::table::{Row, Table};
+use crate::{failover, growth, history, rows};
 
 /// Measures a group of rows.
 type Measure = fn(&Options) -> Vec<Row>;

@@ -1,8 +1,8 @@
 //! Messages: how many arrive, how long they take, and what they cost.
 
-use super::contract::{Go, Kind};
-use super::fleet::{Fleet, MEMBERS, Missing};
-use super::report::Report;
+use crate::contract::{Go, Kind};
+use crate::fleet::{Fleet, MEMBERS, Missing};
+use crate::report::Report;
 
 /// The senders and the receivers.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -1,8 +1,8 @@
 //! The same measurement of all sides in turn: what disturbs one run disturbs each of them.
 
-use super::fleet::{Fleet, Missing};
-use super::side::Side;
-use super::table::Row;
+use crate::fleet::{Fleet, Missing};
+use crate::side::Side;
+use crate::table::Row;
 
 /// The results of one measurement: for each side one a run, or the reason why it has none.
 pub(crate) struct Results<T>(Vec<(Side, Result<Vec<T>, Missing>)>);

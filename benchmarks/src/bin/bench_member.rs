@@ -1,9 +1,9 @@
-//! A member of the mesh under test: `bench_member ID N BASEPORT`. See [`mesh_tests::bench::contract`].
+//! A member of the mesh under test: `bench_member ID N BASEPORT`. See [`benchmarks::contract`].
 
 use std::process::ExitCode;
 
-use mesh_tests::bench::contract::Place;
-use mesh_tests::bench::ours;
+use benchmarks::contract::Place;
+use benchmarks::ours;
 
 fn main() -> ExitCode {
     match Place::of(std::env::args().skip(1)).and_then(ours::run) {

@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 use std::path::{self, PathBuf};
 
-use super::side::Side;
+use crate::side::Side;
 
 /// The help text, which `scripts/bench` also prints.
 pub(crate) const USAGE: &str = include_str!("usage.txt");

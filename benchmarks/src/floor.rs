@@ -16,13 +16,13 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use super::cipher::Direction;
-use super::clock::now_ns;
-use super::contract::{Go, Header, Kind, Place};
-use super::journal::Journal;
-use super::orders::{self, Sender};
-use super::report::Report;
-use super::tally::Tally;
+use crate::cipher::Direction;
+use crate::clock::now_ns;
+use crate::contract::{Go, Header, Kind, Place};
+use crate::journal::Journal;
+use crate::orders::{self, Sender};
+use crate::report::Report;
+use crate::tally::Tally;
 
 /// The bytes of a flood that go into one write. One read takes up to twice as many.
 const BATCH_BYTES: usize = 64 * 1024;

@@ -1,7 +1,7 @@
 //! Entries that are confirmed: how many, how soon, how a newcomer catches up, and what a long history takes.
 //!
 //! Beside those that are confirmed on disk stands the quorum floor, and beside those in memory a round trip through
-//! four sockets: see [`super::floor`].
+//! four sockets: see [`crate::floor`].
 
 use std::fs;
 use std::path::PathBuf;
@@ -10,14 +10,14 @@ use std::time::Duration;
 
 use rustix::process::Signal;
 
-use super::compare::{Fleets, Results, in_turn};
-use super::contract::{Go, Kind};
-use super::fleet::{Fleet, Missing, TRIAL};
-use super::footprint;
-use super::options::Options;
-use super::report::Report;
-use super::side::Side;
-use super::table::Row;
+use crate::compare::{Fleets, Results, in_turn};
+use crate::contract::{Go, Kind};
+use crate::fleet::{Fleet, Missing, TRIAL};
+use crate::footprint;
+use crate::options::Options;
+use crate::report::Report;
+use crate::side::Side;
+use crate::table::Row;
 
 /// The bytes of an entry.
 const SIZE: usize = 64;

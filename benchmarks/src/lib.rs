@@ -11,6 +11,9 @@
 //!
 //! Nothing here asserts a time: a bench fails when something never happens. Another program may fail, and leaves a
 //! cell without a number.
+//!
+//! The adapter in `benchmarks/omnipaxos` compiles `clock`, `contract`, `report` and `tally` as modules of its own. So
+//! these four name each other through `super`, and use nothing else of this crate.
 
 mod cipher;
 mod clock;

@@ -62,8 +62,8 @@ impl Phase {
 
 #[cfg(test)]
 mod tests {
+    use super::super::contract::{Go, Kind};
     use super::*;
-    use crate::bench::contract::{Go, Kind};
 
     fn header(phase: u32, kind: Kind) -> Header {
         Go { phase, kind, n: 2, size: 64, rate: 0, senders: 2 }.header(0)

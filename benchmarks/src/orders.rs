@@ -4,9 +4,9 @@ use std::io::{self, BufRead as _};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use super::clock::now_ns;
-use super::contract::Go;
-use super::report::Report;
+use crate::clock::now_ns;
+use crate::contract::Go;
+use crate::report::Report;
 
 /// The part of a member that sends.
 pub(crate) trait Sender {

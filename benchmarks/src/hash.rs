@@ -8,8 +8,8 @@ use group::Timestamp;
 use group::body::{Body, Line};
 use ring::digest::{SHA256, SHA256_OUTPUT_LEN, digest};
 
-use super::fleet::MEMBERS;
-use super::machine;
+use crate::fleet::MEMBERS;
+use crate::machine;
 
 /// The bytes of an entry before its body's length: kind, id, Lamport time, last confirmed index and number of heads.
 /// The messages of a lone sender have no heads.
