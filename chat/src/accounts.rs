@@ -1,7 +1,8 @@
 //! Accounts: guests whose names are reserved.
 //!
-//! An account is an ordinary registration, whose token older members honour, and a later fact that is bound to it. That
-//! fact outlasts the registration, so a *lapsed* account is still paged, and a member can confirm or renew its link.
+//! An account is an ordinary registration, whose token older members honour, and an extended fact that is bound to it.
+//! That fact outlasts the registration, so a *lapsed* account is still paged, and a member can confirm or renew its
+//! link.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -21,8 +21,8 @@ pub enum Action {
     Notify(Update),
     /// Delete a file that no message brings: all that did are retracted, or its upload has failed.
     DeleteFile(FileId),
-    /// Send these bytes to peers, in an envelope with [`TAG_LATER_FACTS`](crate::TAG_LATER_FACTS).
-    SendLater(Vec<PeerId>, Vec<u8>),
+    /// Send these bytes to peers, in an envelope with [`TAG_EXTENDED_FACTS`](crate::TAG_EXTENDED_FACTS).
+    SendExtended(Vec<PeerId>, Vec<u8>),
 }
 
 /// The actions that the driver has not taken yet.
@@ -32,7 +32,7 @@ pub(crate) struct Actions(VecDeque<Action>);
 impl Actions {
     pub(crate) fn send(&mut self, to: Vec<PeerId>, tag: u16, message: &impl Serialize) {
         if !to.is_empty() {
-            let send = if tag == TAG_CHAT { Action::Send } else { Action::SendLater };
+            let send = if tag == TAG_CHAT { Action::Send } else { Action::SendExtended };
             self.0.push_back(send(to, encode(message)));
         }
     }

@@ -24,7 +24,7 @@
 use std::collections::BTreeSet;
 
 use crate::accounts::Accounts;
-use crate::fact::{Access, Fact, Later};
+use crate::fact::{Access, ExtendedFact, Fact};
 use crate::guests::Guests;
 use crate::id::Person;
 
@@ -39,7 +39,7 @@ pub(crate) struct Alignment {
 /// A fact that follows from the others. Publishing one that is known changes nothing.
 pub(crate) enum Missing {
     Released(Fact),
-    Later(Later),
+    ExtendedFact(ExtendedFact),
 }
 
 impl Alignment {
@@ -65,13 +65,13 @@ impl Alignment {
         while let Some(person) = self.to_review.pop_first() {
             if let Some(missing) = rest_of_removal(person, &guests.accounts) {
                 self.review(person);
-                return Some(Missing::Later(missing));
+                return Some(Missing::ExtendedFact(missing));
             }
             let was_wiped = self.wiped.remove(&person);
             let has_account = guests.accounts.get(person).is_some();
             // The command `remove` leaves no doubt that the person is meant to go, so their account goes too.
             if has_account && is_removed_guest(person) {
-                return Some(Missing::Later(Later::AccountRemoved(person)));
+                return Some(Missing::ExtendedFact(ExtendedFact::AccountRemoved(person)));
             }
             // A member that had not heard of the removal may have confirmed the account, and 0.1.2 honours that
             // registration.
@@ -88,13 +88,13 @@ impl Alignment {
 }
 
 /// Returns the next fact that must follow if somebody was removed for good.
-fn rest_of_removal(person: Person, accounts: &Accounts) -> Option<Later> {
+fn rest_of_removal(person: Person, accounts: &Accounts) -> Option<ExtendedFact> {
     if !accounts.removed_for_good.contains(&person) {
         return None;
     }
     if !accounts.is_removed(person) {
-        return Some(Later::AccountRemoved(person));
+        return Some(ExtendedFact::AccountRemoved(person));
     }
     let survivor = accounts.renewals_of(person).find(|renewal| !accounts.removed_for_good.contains(renewal))?;
-    Some(Later::RemovedForGood(survivor))
+    Some(ExtendedFact::RemovedForGood(survivor))
 }

@@ -67,7 +67,7 @@ impl Annotation {
 
     /// Reads the body of an entry in the history, if it is an annotation.
     pub(crate) fn in_body(body: &[u8]) -> Option<Self> {
-        let (tag, content) = group::extension::annotation(body)?;
+        let (tag, content) = group::layer::annotation(body)?;
         Self::decode(tag, content)
     }
 

@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use group::body::Body;
-use group::extension;
-use history::{Gaps, Index, MAX_BODY_BYTES, MessageId, Say};
+use group::layer;
+use history::{Gaps, Index, LogRecord, MAX_BODY_BYTES, MessageId};
 use serde::{Deserialize, Serialize};
 
 use crate::annotation::{Annotation, Key};
@@ -29,7 +29,7 @@ const LINE_OVERHEAD: usize = 128;
 pub struct ArchivePage {
     indexes: Range<u64>,
     /// The messages and their annotations, the newest first.
-    lines: Vec<(Index, Say)>,
+    lines: Vec<(Index, LogRecord)>,
     /// The keys of its messages. A retraction may name only the key, and its annotation may be in the next page.
     keys: BTreeMap<MessageId, Key>,
 }
@@ -58,22 +58,22 @@ impl PageDraft {
     }
 
     /// Adds the next older line, if it is chat. Returns false if the page is full, and so begins after that line.
-    pub fn add(&mut self, index: Index, say: &Say) -> bool {
-        if !is_archived(&say.body) {
+    pub fn add(&mut self, index: Index, record: &LogRecord) -> bool {
+        if !is_archived(&record.body) {
             return true;
         }
-        self.bytes += LINE_OVERHEAD + say.body.len();
+        self.bytes += LINE_OVERHEAD + record.body.len();
         if self.bytes > MAX_PAGE_BYTES && !self.page.lines.is_empty() {
             self.page.indexes.start = index.number() + 1;
             return false;
         }
-        self.page.lines.push((index, say.clone()));
+        self.page.lines.push((index, record.clone()));
         true
     }
 
     /// Returns the ids of the messages so far.
     pub fn messages(&self) -> impl Iterator<Item = MessageId> {
-        self.page.lines.iter().filter(|(_, say)| Body::is_line(&say.body)).map(|(_, say)| say.id)
+        self.page.lines.iter().filter(|(_, record)| Body::is_line(&record.body)).map(|(_, record)| record.id)
     }
 
     /// Completes the page, given the annotations of its [messages](Self::messages).
@@ -90,7 +90,7 @@ impl PageDraft {
         let mut annotations = BTreeMap::new();
         for (id, body) in lines {
             let message = MessageId { number: id.number.saturating_add(1), ..id };
-            if let Some((tag, content)) = extension::annotation(body)
+            if let Some((tag, content)) = layer::annotation(body)
                 && messages.contains(&message)
             {
                 annotations.extend(Annotation::decode(tag, content).map(|annotation| (message, annotation)));
@@ -107,19 +107,19 @@ impl ArchivePage {
     }
 
     /// Returns its lines, the newest first.
-    pub fn lines(&self) -> &[(Index, Say)] {
+    pub fn lines(&self) -> &[(Index, LogRecord)] {
         &self.lines
     }
 
     /// Returns the approximate size of its lines.
     pub fn weight(&self) -> usize {
-        self.lines.iter().map(|(_, say)| LINE_OVERHEAD + say.body.len()).sum()
+        self.lines.iter().map(|(_, record)| LINE_OVERHEAD + record.body.len()).sum()
     }
 
     /// Returns true if an honest member could answer a request for these indexes with this page.
     pub fn answers(&self, wanted: &Range<u64>) -> bool {
-        let is_sound = |(index, say): &(Index, Say)| {
-            self.indexes.contains(&index.number()) && is_archived(&say.body) && say.body.len() <= MAX_BODY_BYTES
+        let is_sound = |(index, record): &(Index, LogRecord)| {
+            self.indexes.contains(&index.number()) && is_archived(&record.body) && record.body.len() <= MAX_BODY_BYTES
         };
         self.indexes.end == wanted.end
             && wanted.contains(&self.indexes.start)
@@ -142,17 +142,18 @@ impl ArchivePage {
             }
         }
         if chat.is_erasing() {
-            for (_, say) in &mut self.lines {
-                say.erase(&eraser);
+            for (_, record) in &mut self.lines {
+                record.erase(&eraser);
             }
         } else {
             // Below level 4, the disk may go back to version 0.1.6, which would pass a tombstone on as a true entry.
-            self.lines.retain(|(_, say)| !history::is_tombstone(&say.body) && say.erased(&eraser, None).is_none());
+            self.lines
+                .retain(|(_, record)| !history::is_tombstone(&record.body) && record.erased(&eraser, None).is_none());
         }
     }
 }
 
 /// Returns true for the body of a message or its annotation.
 fn is_archived(body: &[u8]) -> bool {
-    Body::is_line(body) || extension::annotation(body).is_some_and(|(tag, _)| tag == Annotation::TAG)
+    Body::is_line(body) || layer::annotation(body).is_some_and(|(tag, _)| tag == Annotation::TAG)
 }

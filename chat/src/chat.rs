@@ -26,7 +26,7 @@ use crate::action::{Action, Actions};
 use crate::alerts::Alerts;
 use crate::annotation::Annotation;
 use crate::authors::Authors;
-use crate::fact::{Fact, Later, Receipt};
+use crate::fact::{ExtendedFact, Fact, Receipt};
 use crate::facts::{Change, Facts};
 use crate::feed::{Feed, Verdict};
 use crate::id::{FileId, Person};
@@ -88,7 +88,8 @@ impl Chat {
         };
         let mut interrupted = Vec::new();
         // A backup has only these kinds, whether `restore` or a person has put it in place.
-        let is_restored = records.iter().all(|record| [Record::MESSAGE, Record::LATER].contains(&&*record.kind));
+        let is_restored =
+            records.iter().all(|record| [Record::MESSAGE, Record::EXTENDED_FACT].contains(&&*record.kind));
         // Version 0.1.1 may have stored a generation of guests before the revocations that it follows from.
         records.sort_by_key(|record| record.kind == Record::ACCESS);
         for Record { kind, key, value } in records {
@@ -97,7 +98,7 @@ impl Chat {
             let done = &mut Actions::default();
             let restored = match &*kind {
                 Record::MESSAGE | Record::ACCESS => decode(&key).map(|fact| _ = chat.facts.learn(&fact, done, now)),
-                Record::LATER => decode(&key).map(|fact| _ = chat.facts.learn_later(&fact, done, now)),
+                Record::EXTENDED_FACT => decode(&key).map(|fact| _ = chat.facts.learn_extended(&fact, done, now)),
                 Record::PERSON => decode(&value).map(|known| chat.actions.store(chat.people.restore(key, known))),
                 Record::KEPT => decode(&value).map(|letter| chat.mailbox.add(letter, now)),
                 Record::KEPT_FOR_VISIT => {
@@ -126,8 +127,8 @@ impl Chat {
 
     /// Greets a peer that has the chat's features. Call it again whenever messages to the peer may have been lost.
     pub fn handle_contact(&mut self, peer: PeerId, now: Instant) {
-        // The later facts go first, because they say who has taken a message down.
-        self.facts.handle_later_contact(peer, &mut self.actions, now);
+        // The extended facts go first, because they say who has taken a message down.
+        self.facts.handle_extended_contact(peer, &mut self.actions, now);
         self.announce_page(peer);
         self.facts.handle_contact(peer, &mut self.actions, now);
     }
@@ -156,9 +157,9 @@ impl Chat {
         }
     }
 
-    /// Handles the content of an envelope with [`TAG_LATER_FACTS`](crate::TAG_LATER_FACTS).
-    pub fn handle_later_message(&mut self, from: PeerId, content: &[u8], now: Instant) {
-        self.with_facts(now, |facts, actions| facts.handle_later_message(from, content, actions, now));
+    /// Handles the content of an envelope with [`TAG_EXTENDED_FACTS`](crate::TAG_EXTENDED_FACTS).
+    pub fn handle_extended_message(&mut self, from: PeerId, content: &[u8], now: Instant) {
+        self.with_facts(now, |facts, actions| facts.handle_extended_message(from, content, actions, now));
     }
 
     /// Takes the annotation of a message, before any event about that message.
@@ -249,8 +250,8 @@ impl Chat {
         self.with_facts(now, |facts, actions| facts.publish(fact, actions, now))
     }
 
-    fn publish_later(&mut self, later: &Later, now: Instant) -> Receipt {
-        self.with_facts(now, |facts, actions| facts.publish_later(later, actions, now))
+    fn publish_extended(&mut self, extended: &ExtendedFact, now: Instant) -> Receipt {
+        self.with_facts(now, |facts, actions| facts.publish_extended(extended, actions, now))
     }
 
     fn with_facts<T>(&mut self, now: Instant, change: impl FnOnce(&mut Facts, &mut Actions) -> T) -> T {
@@ -307,7 +308,7 @@ impl Chat {
     fn close_upload(&mut self, number: u64, file: FileId, is_announced: bool, now: Instant) {
         self.actions.store([Record::delete(Record::UPLOAD, &number)]);
         if !is_announced && !self.uploads.holds(file) && self.bringers(file).is_empty() {
-            self.publish_later(&Later::Abandoned(file, number), now);
+            self.publish_extended(&ExtendedFact::Abandoned(file, number), now);
         }
         self.review_file(file);
     }

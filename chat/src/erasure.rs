@@ -13,8 +13,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use group::body::Body;
-use group::{Message, Name, extension};
-use history::{Batch, MessageId, Say};
+use group::{Message, Name, layer};
+use history::{Batch, LogRecord, MessageId};
 
 use crate::annotation::{Annotation, Key, Keyed};
 use crate::mention::Audience;
@@ -47,7 +47,7 @@ impl Eraser {
     }
 
     /// Adds the message that follows an entry, if that is an annotation with a retracted key.
-    pub fn note_annotation(&mut self, entry: &Say) {
+    pub fn note_annotation(&mut self, entry: &LogRecord) {
         if let Some(key) = self.retracted_key_in(&entry.body) {
             self.repeats.insert((annotated_by(entry.id), Some(key)));
         }
@@ -116,7 +116,7 @@ impl Eraser {
     }
 
     /// Returns the body that remains of a chat message. Only its text changes, which is its last field.
-    fn remaining_body(&self, entry: &Say, key: Option<Key>) -> Option<Bytes> {
+    fn remaining_body(&self, entry: &LogRecord, key: Option<Key>) -> Option<Bytes> {
         self.find((entry.id, key))?;
         let (from_id, Body::Line(line)) = Body::read(entry)? else { return None };
         let start = &entry.body[..entry.body.len() - encode(&line.text).len()];
@@ -140,13 +140,13 @@ impl history::Eraser for Eraser {
         }
 
         let mut previous: Option<Annotation> = None;
-        for entry in lines.lines() {
+        for entry in lines.records() {
             let annotation = Annotation::in_body(&entry.body);
             let remains = match &annotation {
                 _ if history::is_tombstone(&entry.body) => None,
                 Some(annotation) => self
                     .remaining_annotation(annotated_by(entry.id), annotation)
-                    .map(|remaining| extension::annotation_body(Annotation::TAG, &remaining.encode())),
+                    .map(|remaining| layer::annotation_body(Annotation::TAG, &remaining.encode())),
                 None => self.remaining_body(&entry, previous.and_then(|previous| previous.key)),
             };
             if let Some(remains) = remains {

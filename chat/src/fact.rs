@@ -51,16 +51,16 @@ pub(crate) struct Registration {
     pub(crate) home: PeerId,
 }
 
-/// The longest later fact, in bytes. A message of 2,048 of them stays within the limit of a frame.
-const MAX_LATER_BYTES: usize = 480;
+/// The longest extended fact, in bytes. A message of 2,048 of them stays within the limit of a frame.
+const MAX_EXTENDED_BYTES: usize = 480;
 
-/// A fact that version 0.1.1 does not know: an encoded [`Later`], or a kind from a future version. Members store it and
-/// pass it on either way.
+/// A fact that version 0.1.1 does not know: an encoded [`ExtendedFact`], or a kind from a future version. Members store
+/// it and pass it on either way.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
-pub(crate) struct LaterFact(Box<[u8]>);
+pub(crate) struct EncodedFact(Box<[u8]>);
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(crate) enum Later {
+pub(crate) enum ExtendedFact {
     /// A fact about a message, for which version 0.1.1 has no room.
     Overflow(Fact),
     /// The member of this name has retracted somebody else's message.
@@ -141,9 +141,9 @@ pub(crate) struct Sent {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Receipt {
     /// The bucket of its fact for version 0.1.1, if there is one.
-    pub(crate) released: Option<usize>,
-    /// The bucket of its later fact, if there is one.
-    pub(crate) later: Option<usize>,
+    pub(crate) basic: Option<usize>,
+    /// The bucket of its extended fact, if there is one.
+    pub(crate) extended: Option<usize>,
 }
 
 impl Fact {
@@ -153,33 +153,37 @@ impl Fact {
     }
 }
 
-impl LaterFact {
-    pub(crate) fn new(later: &Later) -> Self {
-        Self(encode(later).into())
+impl EncodedFact {
+    pub(crate) fn new(extended: &ExtendedFact) -> Self {
+        Self(encode(extended).into())
     }
 
     /// Returns its meaning, if this version knows the kind.
-    pub(crate) fn read(&self) -> Option<Later> {
+    pub(crate) fn read(&self) -> Option<ExtendedFact> {
         overlay::decode(&self.0).ok()
     }
 
     pub(crate) fn is_within_limit(&self) -> bool {
-        self.0.len() <= MAX_LATER_BYTES
+        self.0.len() <= MAX_EXTENDED_BYTES
     }
 
     pub(crate) fn record(&self, is_kept: bool) -> Record {
-        if is_kept { Record::put(Record::LATER, self, &()) } else { Record::delete(Record::LATER, self) }
+        if is_kept {
+            Record::put(Record::EXTENDED_FACT, self, &())
+        } else {
+            Record::delete(Record::EXTENDED_FACT, self)
+        }
     }
 }
 
 impl Record {
     /// Returns true for the deletion of a topic that has been replaced. Sign-ins are deleted too, but have no text.
     pub fn erases_topic(&self) -> bool {
-        if self.value.is_some() || self.kind != Self::LATER {
+        if self.value.is_some() || self.kind != Self::EXTENDED_FACT {
             return false;
         }
-        let fact = overlay::decode::<LaterFact>(&self.key).ok().and_then(|fact| fact.read());
-        !matches!(fact, Some(Later::SignIn(_)))
+        let fact = overlay::decode::<EncodedFact>(&self.key).ok().and_then(|fact| fact.read());
+        !matches!(fact, Some(ExtendedFact::SignIn(_)))
     }
 }
 

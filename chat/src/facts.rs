@@ -19,14 +19,14 @@ use crate::action::Actions;
 use crate::alignment::{Alignment, Missing};
 use crate::annotation::Keyed;
 use crate::edits::Edits;
-use crate::fact::{Access, Fact, Later, LaterFact, Receipt};
+use crate::fact::{Access, EncodedFact, ExtendedFact, Fact, Receipt};
 use crate::gossip::Gossip;
 use crate::guests::{Guests, SecretTag};
 use crate::hidden::Hidden;
 use crate::hooks::Hooks;
 use crate::id::{FileId, MessageKey, Person, Token};
 use crate::limits::{Full, MAX_GUESTS};
-use crate::message::{Message, TAG_CHAT, TAG_LATER_FACTS};
+use crate::message::{Message, TAG_CHAT, TAG_EXTENDED_FACTS};
 use crate::revocations::Revocations;
 use crate::rooms::{Room, RoomList};
 use crate::secret_order::SecretOrder;
@@ -59,8 +59,8 @@ pub(crate) enum Change {
 
 #[derive(Clone, Debug)]
 pub(crate) struct Facts {
-    released: Gossip<Fact>,
-    later: Gossip<LaterFact>,
+    basic: Gossip<Fact>,
+    extended: Gossip<EncodedFact>,
     /// The number of released facts about messages.
     message_facts: usize,
     hidden: Hidden,
@@ -74,7 +74,7 @@ pub(crate) struct Facts {
     hooks: Hooks,
     rooms: Arc<RoomList>,
     /// The facts about rooms and sign-ins that others have replaced. They are [dropped](dropping) at level 4.
-    superseded: Vec<Later>,
+    superseded: Vec<ExtendedFact>,
     /// True if somebody's sign-ins may have become useless.
     may_have_spent_sign_ins: bool,
     edits: Edits,
@@ -88,8 +88,8 @@ pub(crate) struct Facts {
 impl Facts {
     pub(crate) fn new() -> Self {
         Self {
-            released: Gossip::new(TAG_CHAT, BUCKETS.0),
-            later: Gossip::new(TAG_LATER_FACTS, BUCKETS.1),
+            basic: Gossip::new(TAG_CHAT, BUCKETS.0),
+            extended: Gossip::new(TAG_EXTENDED_FACTS, BUCKETS.1),
             message_facts: 0,
             hidden: Hidden::default(),
             guests: Arc::default(),
@@ -113,47 +113,54 @@ impl Facts {
 
     pub(crate) fn handle_contact(&mut self, peer: PeerId, actions: &mut Actions, now: Instant) {
         let urgent = self.revocations.facts().take(MAX_URGENT).chain(self.guests.link_facts().take(MAX_URGENT));
-        self.released.handle_contact(peer, urgent, actions, now);
+        self.basic.handle_contact(peer, urgent, actions, now);
     }
 
-    pub(crate) fn handle_later_contact(&mut self, peer: PeerId, actions: &mut Actions, now: Instant) {
-        self.later.handle_contact(peer, std::iter::empty(), actions, now);
+    pub(crate) fn handle_extended_contact(&mut self, peer: PeerId, actions: &mut Actions, now: Instant) {
+        self.extended.handle_contact(peer, std::iter::empty(), actions, now);
     }
 
     pub(crate) fn handle_lost(&mut self, peer: PeerId) {
-        self.released.handle_lost(peer);
-        self.later.handle_lost(peer);
+        self.basic.handle_lost(peer);
+        self.extended.handle_lost(peer);
     }
 
     pub(crate) fn handle_message(&mut self, from: PeerId, message: Message<Fact>, actions: &mut Actions, now: Instant) {
         match message {
             Message::Facts(facts) => {
                 let is_news = facts.iter().fold(false, |is_news, fact| self.learn(fact, actions, now) | is_news);
-                self.released.handle_facts(from, &facts, is_news, actions);
+                self.basic.handle_facts(from, &facts, is_news, actions);
             }
-            Message::Digest { digest, asks } => self.released.handle_digest(from, (digest, asks), actions, now),
+            Message::Digest { digest, asks } => self.basic.handle_digest(from, (digest, asks), actions, now),
             Message::Page(_) => {}
         }
     }
 
-    pub(crate) fn handle_later_message(&mut self, from: PeerId, content: &[u8], actions: &mut Actions, now: Instant) {
+    pub(crate) fn handle_extended_message(
+        &mut self,
+        from: PeerId,
+        content: &[u8],
+        actions: &mut Actions,
+        now: Instant,
+    ) {
         match decode(content) {
             Ok(Message::Facts(facts)) => {
-                let is_news = facts.iter().fold(false, |is_news, fact| self.learn_later(fact, actions, now) | is_news);
-                self.later.handle_facts(from, &facts, is_news, actions);
+                let is_news =
+                    facts.iter().fold(false, |is_news, fact| self.learn_extended(fact, actions, now) | is_news);
+                self.extended.handle_facts(from, &facts, is_news, actions);
             }
-            Ok(Message::Digest { digest, asks }) => self.later.handle_digest(from, (digest, asks), actions, now),
+            Ok(Message::Digest { digest, asks }) => self.extended.handle_digest(from, (digest, asks), actions, now),
             invalid => debug!(%from, ?invalid, "not a message about facts"),
         }
     }
 
     pub(crate) fn handle_timeout(&mut self, actions: &mut Actions, now: Instant) {
-        self.released.handle_timeout(actions, now);
-        self.later.handle_timeout(actions, now);
+        self.basic.handle_timeout(actions, now);
+        self.extended.handle_timeout(actions, now);
     }
 
     pub(crate) fn poll_timeout(&self) -> Option<Instant> {
-        self.released.poll_timeout().into_iter().chain(self.later.poll_timeout()).min()
+        self.basic.poll_timeout().into_iter().chain(self.extended.poll_timeout()).min()
     }
 
     // New facts.
@@ -168,33 +175,33 @@ impl Facts {
             _ if self.message_facts < 2 * MAX_MESSAGE_FACTS => {}
             _ => {
                 // It is kept all the same, but the digest that the sender would get has not changed.
-                self.learn_later(&LaterFact::new(&Later::Overflow(fact.clone())), actions, now);
+                self.learn_extended(&EncodedFact::new(&ExtendedFact::Overflow(fact.clone())), actions, now);
                 return false;
             }
         }
-        let is_news = self.released.insert(fact, now);
+        let is_news = self.basic.insert(fact, now);
         if is_news {
             self.message_facts += usize::from(!matches!(fact, Fact::Access(..)));
             let obsolete = self.index(fact.clone());
-            obsolete.iter().for_each(|fact| self.released.remove(fact));
+            obsolete.iter().for_each(|fact| self.basic.remove(fact));
             actions.store(obsolete.iter().map(|fact| fact.record(false)).chain([fact.record(true)]));
             self.alignment.note_obsolete(&obsolete);
         }
         is_news
     }
 
-    /// Takes a later fact from anywhere. Returns true if it is news.
-    pub(crate) fn learn_later(&mut self, fact: &LaterFact, actions: &mut Actions, now: Instant) -> bool {
-        let later = fact.read();
-        let is_superseded = match &later {
-            Some(Later::Topic(topic)) => Some(topic) < self.topic.as_ref(),
+    /// Takes an extended fact from anywhere. Returns true if it is news.
+    pub(crate) fn learn_extended(&mut self, fact: &EncodedFact, actions: &mut Actions, now: Instant) -> bool {
+        let extended = fact.read();
+        let is_superseded = match &extended {
+            Some(ExtendedFact::Topic(topic)) => Some(topic) < self.topic.as_ref(),
             Some(other) => self.would_drop(other),
             None => false,
         };
-        let is_news = fact.is_within_limit() && !is_superseded && self.later.insert(fact, now);
+        let is_news = fact.is_within_limit() && !is_superseded && self.extended.insert(fact, now);
         if is_news {
-            let obsolete = later.and_then(|later| self.index_later(later)).as_ref().map(LaterFact::new);
-            obsolete.iter().for_each(|fact| self.later.remove(fact));
+            let obsolete = extended.and_then(|extended| self.index_extended(extended)).as_ref().map(EncodedFact::new);
+            obsolete.iter().for_each(|fact| self.extended.remove(fact));
             actions.store(obsolete.iter().map(|fact| fact.record(false)).chain([fact.record(true)]));
         }
         is_news
@@ -203,28 +210,28 @@ impl Facts {
     /// Adds a fact of this member's. One about a message goes into the later set once the released one is full.
     pub(crate) fn publish(&mut self, fact: Fact, actions: &mut Actions, now: Instant) -> Receipt {
         if self.message_facts >= MAX_MESSAGE_FACTS && !matches!(fact, Fact::Access(..)) {
-            return self.publish_later(&Later::Overflow(fact), actions, now);
+            return self.publish_extended(&ExtendedFact::Overflow(fact), actions, now);
         }
-        let receipt = Receipt { released: Some(self.released.bucket_of(&fact)), later: None };
+        let receipt = Receipt { basic: Some(self.basic.bucket_of(&fact)), extended: None };
         if self.learn(&fact, actions, now) {
-            self.released.broadcast(&[fact], actions);
+            self.basic.broadcast(&[fact], actions);
         }
         receipt
     }
 
-    pub(crate) fn publish_later(&mut self, later: &Later, actions: &mut Actions, now: Instant) -> Receipt {
-        let fact = LaterFact::new(later);
-        let receipt = Receipt { released: None, later: Some(self.later.bucket_of(&fact)) };
-        if self.learn_later(&fact, actions, now) {
-            self.later.broadcast(&[fact], actions);
+    pub(crate) fn publish_extended(&mut self, extended: &ExtendedFact, actions: &mut Actions, now: Instant) -> Receipt {
+        let fact = EncodedFact::new(extended);
+        let receipt = Receipt { basic: None, extended: Some(self.extended.bucket_of(&fact)) };
+        if self.learn_extended(&fact, actions, now) {
+            self.extended.broadcast(&[fact], actions);
         }
         receipt
     }
 
-    /// Retracts somebody else's message. The later fact goes first, so that readers hear at once who has done that.
+    /// Retracts somebody else's message. The extended fact goes first, so that readers hear at once who has done that.
     pub(crate) fn take_down(&mut self, (id, key): Keyed, by: Name, actions: &mut Actions, now: Instant) -> Receipt {
-        let later = self.publish_later(&Later::TakenDown(id, key, by), actions, now).later;
-        Receipt { later, ..self.publish(Fact::Retracted(id, key), actions, now) }
+        let extended = self.publish_extended(&ExtendedFact::TakenDown(id, key, by), actions, now).extended;
+        Receipt { extended, ..self.publish(Fact::Retracted(id, key), actions, now) }
     }
 
     /// Replaces the guest URL by one with a random token.
@@ -233,12 +240,12 @@ impl Facts {
         let revocation = self.revocations.create(key);
         let generation = self.revocations.generation().max(self.guests.generation().saturating_add(1));
         let link = Fact::Access(generation, Access::Link(token, self.guests.secret()));
-        let receipt = Receipt { released: Some(self.released.bucket_of(&link)), later: None };
+        let receipt = Receipt { basic: Some(self.basic.bucket_of(&link)), extended: None };
         let both = [revocation, link];
         // They go in one message. With only the first a peer would issue a URL of its own, and with only the second it could
         // not judge this one.
         both.iter().for_each(|fact| _ = self.learn(fact, actions, now));
-        self.released.broadcast(&both, actions);
+        self.basic.broadcast(&both, actions);
         receipt
     }
 
@@ -263,7 +270,7 @@ impl Facts {
         while let Some(missing) = self.alignment.poll(&self.guests, |guest| self.removed.contains_key(&guest)) {
             match missing {
                 Missing::Released(fact) => self.publish(fact, actions, now),
-                Missing::Later(fact) => self.publish_later(&fact, actions, now),
+                Missing::ExtendedFact(fact) => self.publish_extended(&fact, actions, now),
             };
         }
         while let Some(guest) = self.to_clear.pop_first() {
@@ -298,7 +305,7 @@ impl Facts {
             Fact::Access(generation, _) if *generation > self.guests.generation() => true,
             Fact::Access(_, Access::Guest(offered)) if self.guests.registration(offered.person()).is_some() => true,
             Fact::Access(_, Access::Guest(_) | Access::Link(..)) => self.guests.len() < times * MAX_GUESTS,
-            _ => self.released.len() - self.message_facts < 4 * MAX_GUESTS,
+            _ => self.basic.len() - self.message_facts < 4 * MAX_GUESTS,
         };
         has_room.then_some(()).ok_or(Full::Guests)
     }
@@ -340,21 +347,21 @@ impl Facts {
     }
 
     pub(crate) fn peers(&self) -> impl Iterator<Item = PeerId> {
-        self.released.peers()
+        self.basic.peers()
     }
 
     pub(crate) fn lacks_facts_of(&self, peer: PeerId) -> bool {
-        self.released.lacks_facts_of(peer) || self.later.lacks_facts_of(peer)
+        self.basic.lacks_facts_of(peer) || self.extended.lacks_facts_of(peer)
     }
 
     /// Returns true if a peer has a change, or `None` if it is too old ever to get it.
-    pub(crate) fn has_reached(&self, peer: PeerId, Receipt { released, later }: Receipt) -> Option<bool> {
-        let released = released.map(|bucket| self.released.has_reached(peer, bucket));
-        let later = match later {
-            Some(bucket) if self.later.has_peer(peer) => Some(self.later.has_reached(peer, bucket)),
+    pub(crate) fn has_reached(&self, peer: PeerId, Receipt { basic, extended }: Receipt) -> Option<bool> {
+        let basic = basic.map(|bucket| self.basic.has_reached(peer, bucket));
+        let extended = match extended {
+            Some(bucket) if self.extended.has_peer(peer) => Some(self.extended.has_reached(peer, bucket)),
             _ => None,
         };
-        released.into_iter().chain(later).reduce(|one, other| one && other)
+        basic.into_iter().chain(extended).reduce(|one, other| one && other)
     }
 
     /// Applies a fact. Returns those that it makes obsolete.
@@ -387,66 +394,70 @@ impl Facts {
         Vec::new()
     }
 
-    /// Applies a later fact. Returns the one that it makes obsolete.
-    fn index_later(&mut self, later: Later) -> Option<Later> {
+    /// Applies an extended fact. Returns the one that it makes obsolete.
+    fn index_extended(&mut self, extended: ExtendedFact) -> Option<ExtendedFact> {
         if !self.is_replaying {
-            diagnostics::log_later(&later, &self.guests, &self.hooks);
+            diagnostics::log_extended(&extended, &self.guests, &self.hooks);
         }
-        match later {
-            Later::Topic(topic) => {
+        match extended {
+            ExtendedFact::Topic(topic) => {
                 self.changes.push(Change::Topic);
-                return self.topic.replace(topic).map(Later::Topic);
+                return self.topic.replace(topic).map(ExtendedFact::Topic);
             }
-            Later::Hook(id, hook) => self.hooks.add(id, hook),
-            Later::Room(room) => return self.index_room(room),
-            Later::SignIn(fact) => return self.index_sign_in(fact),
-            Later::Edited(version, id) => {
+            ExtendedFact::Hook(id, hook) => self.hooks.add(id, hook),
+            ExtendedFact::Room(room) => return self.index_room(room),
+            ExtendedFact::SignIn(fact) => return self.index_sign_in(fact),
+            ExtendedFact::Edited(version, id) => {
                 self.edits.add(version, id);
                 // A later version that was known first replaces this one too.
                 let affected = self.edits.all(id).into_iter().map(|(id, _)| id).skip_while(|other| *other != id);
                 self.changes.extend(affected.map(Change::Edited));
             }
-            Later::Withdrawn(id) => self.edits.withdraw(id),
-            Later::HookRoom(id, binding) => self.hooks.bind(id, binding),
-            Later::HookRevoked(id) => self.hooks.revoke(id),
-            Later::HookRestored(id, number) => self.hooks.note_restored(id, number),
-            Later::RestoredTo(time) => self.hooks.note_restore_point(time),
-            Later::RestoredAt(time) => {
+            ExtendedFact::Withdrawn(id) => self.edits.withdraw(id),
+            ExtendedFact::HookRoom(id, binding) => self.hooks.bind(id, binding),
+            ExtendedFact::HookRevoked(id) => self.hooks.revoke(id),
+            ExtendedFact::HookRestored(id, number) => self.hooks.note_restored(id, number),
+            ExtendedFact::RestoredTo(time) => self.hooks.note_restore_point(time),
+            ExtendedFact::RestoredAt(time) => {
                 self.hooks.note_restore_time(time);
                 self.change_accounts().note_restore_time(time);
             }
-            Later::IssuedAfter(person, time) => _ = self.change_accounts().issued_after.insert((person, time)),
-            Later::HasPaged => self.change_accounts().has_paged = true,
-            Later::TakenOver(time) => self.hooks.note_takeover(time),
-            Later::HookConfirmed(id, number) => self.hooks.note_confirmed(id, number),
-            Later::Account(account) => self.change_account(account.person()).add(account),
-            Later::AccountRemoved(person) => self.change_account(person).remove(person),
-            Later::RemovedForGood(person) => _ = self.change_account(person).removed_for_good.insert(person),
-            Later::AccountRenewed(old, new) => self.change_account(old).renew(old, new),
-            Later::AccountRestored(person) => _ = self.change_accounts().restored.insert(person),
-            Later::SecretSucceeded(old, new) => _ = self.change_accounts().rotations.insert((old, new)),
-            Later::SecretUsed(secret, generation) => self.secret_order.add(secret, generation),
-            Later::LinksRetired(person, number) => self.change_accounts().retirements.add_removal(person, number),
-            Later::LinkIssuedAfter(hash, checksum) => self.change_accounts().retirements.add_link(hash, checksum),
-            Later::Closed(number) => _ = self.change_accounts().closings.insert(number),
-            Later::Reopened(number) => _ = self.change_accounts().undone_closings.insert(number),
-            Later::Overflow(Fact::Access(..)) => {}
-            Later::Overflow(fact) => _ = self.index(fact),
-            Later::TakenDown(id, key, by) => {
+            ExtendedFact::IssuedAfter(person, time) => _ = self.change_accounts().issued_after.insert((person, time)),
+            ExtendedFact::HasPaged => self.change_accounts().has_paged = true,
+            ExtendedFact::TakenOver(time) => self.hooks.note_takeover(time),
+            ExtendedFact::HookConfirmed(id, number) => self.hooks.note_confirmed(id, number),
+            ExtendedFact::Account(account) => self.change_account(account.person()).add(account),
+            ExtendedFact::AccountRemoved(person) => self.change_account(person).remove(person),
+            ExtendedFact::RemovedForGood(person) => _ = self.change_account(person).removed_for_good.insert(person),
+            ExtendedFact::AccountRenewed(old, new) => self.change_account(old).renew(old, new),
+            ExtendedFact::AccountRestored(person) => _ = self.change_accounts().restored.insert(person),
+            ExtendedFact::SecretSucceeded(old, new) => _ = self.change_accounts().rotations.insert((old, new)),
+            ExtendedFact::SecretUsed(secret, generation) => self.secret_order.add(secret, generation),
+            ExtendedFact::LinksRetired(person, number) => {
+                self.change_accounts().retirements.add_removal(person, number)
+            }
+            ExtendedFact::LinkIssuedAfter(hash, checksum) => {
+                self.change_accounts().retirements.add_link(hash, checksum)
+            }
+            ExtendedFact::Closed(number) => _ = self.change_accounts().closings.insert(number),
+            ExtendedFact::Reopened(number) => _ = self.change_accounts().undone_closings.insert(number),
+            ExtendedFact::Overflow(Fact::Access(..)) => {}
+            ExtendedFact::Overflow(fact) => _ = self.index(fact),
+            ExtendedFact::TakenDown(id, key, by) => {
                 self.edits.withdraw(id);
                 self.index_retraction((id, key), Some(by));
             }
-            Later::GuestFile(guest, sent) => {
+            ExtendedFact::GuestFile(guest, sent) => {
                 self.hidden.attach_for(guest, sent);
                 self.note_file(sent.file, Some(guest));
             }
-            Later::GuestRemoved(guest, by) => {
+            ExtendedFact::GuestRemoved(guest, by) => {
                 self.removed.entry(guest).or_insert(by);
                 self.to_clear.insert(guest);
                 self.alignment.review(guest);
                 self.changes.extend([Change::GuestRemoved(guest), Change::Guests]);
             }
-            Later::Abandoned(file, _) => {
+            ExtendedFact::Abandoned(file, _) => {
                 self.hidden.abandon(file);
                 self.note_file(file, None);
             }

@@ -18,7 +18,7 @@ pub fn chat(input: &[u8], now: Instant) {
     let mut chat = Chat::new(me, Vec::new(), now);
     chat.handle_contact(peer, now);
     chat.handle_message(peer, input, now);
-    chat.handle_later_message(peer, input, now);
+    chat.handle_extended_message(peer, input, now);
     while chat.poll_action().is_some() {}
     if let Some(file) = Annotation::decode(Annotation::TAG, input).and_then(|annotation| annotation.file) {
         assert!(!file.name.as_str().contains(['/', '\\', '\n']) && !file.name.as_str().starts_with('.'));

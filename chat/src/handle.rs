@@ -43,9 +43,9 @@ impl MessageHandle {
 
     /// Returns the entries in a member's memory that have this handle. They need not be chat messages.
     pub fn find_in(self, group: &Group) -> BTreeSet<MessageId> {
-        let confirmed = group.history().log().lines().flat_map(|(_, batch)| batch.ids());
+        let confirmed = group.history().log().records().flat_map(|(_, batch)| batch.ids());
         let latest = Index::new(u64::MAX).into_iter().flat_map(|end| group.lines_before(end, WELCOMED).1.lines);
-        let unconfirmed = group.history().pool().lines().map(|say| say.id);
+        let unconfirmed = group.history().pool().records().map(|record| record.id);
         let all = confirmed.chain(latest.map(|line| line.message.id)).chain(unconfirmed);
         all.filter(|id| Self::of(*id) == self).collect()
     }

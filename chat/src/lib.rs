@@ -12,7 +12,7 @@
 //!   attached file, or the key by which readers recognise a repeat.
 //! - *Facts* are what must hold whatever becomes of the history: retractions, edits, guests, hooks, rooms and the topic. They form a
 //!   set that only grows, which members compare at each contact. So they need no leader or quorum, and neither a merge
-//!   nor a snapshot can undo one. Those that version 0.1.1 does not know form a second set, the *later* facts.
+//!   nor a snapshot can undo one. Those that version 0.1.1 does not know form a second set, the *extended* facts.
 //!
 //! [`Chat`] joins these parts. The module [`mod@file`] describes files, whose bytes never pass through it.
 //!
@@ -108,7 +108,7 @@ pub use crate::limits::{Capacity, Full};
 pub use crate::mailbox::{KeepError, Kept, KeptState};
 pub use crate::mentioned::Mentioned;
 pub use crate::message::{
-    AlertRequest, TAG_ALERT, TAG_ANSWER, TAG_CHAT, TAG_FILE_REQUEST, TAG_GUEST_COMMAND, TAG_LATER_FACTS,
+    AlertRequest, TAG_ALERT, TAG_ANSWER, TAG_CHAT, TAG_EXTENDED_FACTS, TAG_FILE_REQUEST, TAG_GUEST_COMMAND,
     TAG_STATE_REQUEST,
 };
 pub use crate::people::Role;

@@ -2,7 +2,7 @@
 
 #[doc(inline)]
 pub use group::tags::{
-    TAG_ALERT, TAG_ANSWER, TAG_CHAT, TAG_FILE_REQUEST, TAG_GUEST_COMMAND, TAG_LATER_FACTS, TAG_STATE_REQUEST,
+    TAG_ALERT, TAG_ANSWER, TAG_CHAT, TAG_EXTENDED_FACTS, TAG_FILE_REQUEST, TAG_GUEST_COMMAND, TAG_STATE_REQUEST,
 };
 use history::MessageId;
 use serde::{Deserialize, Serialize};
@@ -38,7 +38,7 @@ pub(crate) mod tests {
     use uuid::Uuid;
 
     use super::*;
-    use crate::fact::{Access, Fact, Later, LaterFact, Registration, Sent};
+    use crate::fact::{Access, EncodedFact, ExtendedFact, Fact, Registration, Sent};
     use crate::file::{Attachment, Copying, Holdings, Manifest, Request};
     use crate::record::encode;
     use crate::{Annotation, FileId, MessageKey, Person, Token};
@@ -62,19 +62,19 @@ pub(crate) mod tests {
             [Request::Holdings(vec![file]), Request::Manifest(file), Request::Chunk(file, 1), Request::Keep(file, 2)];
         let (name, sent_at) = ("al".parse::<group::Name>().unwrap(), group::Timestamp::from_millis(10));
         let settings = [
-            Later::Hook(
+            ExtendedFact::Hook(
                 token.hook(),
                 crate::Hook { name: name.clone(), by: name.clone(), created: sent_at, room: None },
             ),
-            Later::HookRevoked(token.hook()),
-            Later::Topic(crate::Topic { at: sent_at, by: name.clone(), text: "db".into() }),
+            ExtendedFact::HookRevoked(token.hook()),
+            ExtendedFact::Topic(crate::Topic { at: sent_at, by: name.clone(), text: "db".into() }),
         ];
-        let later = [
-            Later::Overflow(Fact::Retracted(id, None)),
-            Later::TakenDown(id, Some(key), name.clone()),
-            Later::GuestFile(key.0, Sent { file, message: id, key: None, size: 12, sent_at }),
-            Later::GuestRemoved(key.0, name),
-            Later::Abandoned(file, 13),
+        let extended = [
+            ExtendedFact::Overflow(Fact::Retracted(id, None)),
+            ExtendedFact::TakenDown(id, Some(key), name.clone()),
+            ExtendedFact::GuestFile(key.0, Sent { file, message: id, key: None, size: 12, sent_at }),
+            ExtendedFact::GuestRemoved(key.0, name),
+            ExtendedFact::Abandoned(file, 13),
         ];
         vec![
             encode(&Message::Facts(about.into_iter().chain(access.map(|access| Fact::Access(1, access))).collect())),
@@ -95,8 +95,8 @@ pub(crate) mod tests {
                 Copying::Stored,
                 Copying::Failed,
             )),
-            encode(&Message::Facts(later.iter().map(LaterFact::new).collect())),
-            encode(&Message::Facts(settings.iter().map(LaterFact::new).collect())),
+            encode(&Message::Facts(extended.iter().map(EncodedFact::new).collect())),
+            encode(&Message::Facts(settings.iter().map(EncodedFact::new).collect())),
             encode(&(
                 [
                     AlertRequest::Post(Alert::new(token.hook(), "down".into(), ("db", b"{}"), [9; 4])),
@@ -111,18 +111,22 @@ pub(crate) mod tests {
     fn the_facts_about_accounts_keep_their_layout() {
         let created = group::Timestamp::from_millis(1);
         let account = crate::Account { created, digest: [2; 32], name: "ana".parse().unwrap(), is_moderator: true };
-        let facts =
-            [Later::Account(account), Later::AccountRemoved(Person([3; 6])), Later::Closed(4), Later::Reopened(4)];
+        let facts = [
+            ExtendedFact::Account(account),
+            ExtendedFact::AccountRemoved(Person([3; 6])),
+            ExtendedFact::Closed(4),
+            ExtendedFact::Reopened(4),
+        ];
         let layout = ((10_u32, 1_u64, [2_u8; 32], "ana", true), (11_u32, [3_u8; 6]), (12_u32, 4_u64), (13_u32, 4_u64));
         assert_eq!(encode(&facts), encode(&layout));
-        let renewed = Later::AccountRenewed(Person([3; 6]), Person([5; 6]));
+        let renewed = ExtendedFact::AccountRenewed(Person([3; 6]), Person([5; 6]));
         assert_eq!(encode(&renewed), encode(&(18_u32, [3_u8; 6], [5_u8; 6])));
-        assert_eq!(encode(&Later::AccountRestored(Person([3; 6]))), encode(&(19_u32, [3_u8; 6])));
-        assert_eq!(encode(&Later::SecretSucceeded([1; 5], [2; 5])), encode(&(20_u32, [1_u8; 5], [2_u8; 5])));
-        assert_eq!(encode(&Later::SecretUsed([1; 5], 2)), encode(&(23_u32, [1_u8; 5], 2_u64)));
-        assert_eq!(encode(&Later::RemovedForGood(Person([3; 6]))), encode(&(27_u32, [3_u8; 6])));
-        assert_eq!(encode(&Later::LinksRetired(Person([3; 6]), 1)), encode(&(28_u32, [3_u8; 6], 1_u64)));
-        assert_eq!(encode(&Later::LinkIssuedAfter(Person([3; 6]), 2)), encode(&(29_u32, [3_u8; 6], 2_u64)));
+        assert_eq!(encode(&ExtendedFact::AccountRestored(Person([3; 6]))), encode(&(19_u32, [3_u8; 6])));
+        assert_eq!(encode(&ExtendedFact::SecretSucceeded([1; 5], [2; 5])), encode(&(20_u32, [1_u8; 5], [2_u8; 5])));
+        assert_eq!(encode(&ExtendedFact::SecretUsed([1; 5], 2)), encode(&(23_u32, [1_u8; 5], 2_u64)));
+        assert_eq!(encode(&ExtendedFact::RemovedForGood(Person([3; 6]))), encode(&(27_u32, [3_u8; 6])));
+        assert_eq!(encode(&ExtendedFact::LinksRetired(Person([3; 6]), 1)), encode(&(28_u32, [3_u8; 6], 1_u64)));
+        assert_eq!(encode(&ExtendedFact::LinkIssuedAfter(Person([3; 6]), 2)), encode(&(29_u32, [3_u8; 6], 2_u64)));
     }
 
     #[test]
@@ -134,10 +138,10 @@ pub(crate) mod tests {
         let holder = Holder::Browser(BrowserKind(8));
         let grant = Grant { slot, version: 6, is_ended: true, digest: [7; 32], holder, round: 9, generation: 10 };
         let layout = (30_u32, 0_u32, ([3_u8; 6], issuer, 5_u8), 6_u64, true, [7_u8; 32], (1_u32, 8_u8), 9_u64, 10_u64);
-        assert_eq!(encode(&Later::SignIn(SignInFact::Granted(grant))), encode(&layout));
+        assert_eq!(encode(&ExtendedFact::SignIn(SignInFact::Granted(grant))), encode(&layout));
         let sweep = Sweep { person, browser: BrowserKind(8), round: 9, generation: 10 };
         assert_eq!(
-            encode(&Later::SignIn(SignInFact::Swept(sweep))),
+            encode(&ExtendedFact::SignIn(SignInFact::Swept(sweep))),
             encode(&(30_u32, 1_u32, [3_u8; 6], 8_u8, 9_u64, 10_u64))
         );
     }
@@ -145,11 +149,11 @@ pub(crate) mod tests {
     #[test]
     fn the_facts_about_recoveries_keep_their_bytes() {
         let time = group::Timestamp::from_millis(7);
-        assert_eq!(encode(&Later::RestoredTo(time)), encode(&(21_u32, 7_u64)));
-        assert_eq!(encode(&Later::TakenOver(time)), encode(&(22_u32, 7_u64)));
-        assert_eq!(encode(&Later::RestoredAt(time)), encode(&(24_u32, 7_u64)));
-        assert_eq!(encode(&Later::IssuedAfter(Person([3; 6]), time)), encode(&(25_u32, [3_u8; 6], 7_u64)));
-        assert_eq!(encode(&Later::HasPaged), encode(&26_u32));
+        assert_eq!(encode(&ExtendedFact::RestoredTo(time)), encode(&(21_u32, 7_u64)));
+        assert_eq!(encode(&ExtendedFact::TakenOver(time)), encode(&(22_u32, 7_u64)));
+        assert_eq!(encode(&ExtendedFact::RestoredAt(time)), encode(&(24_u32, 7_u64)));
+        assert_eq!(encode(&ExtendedFact::IssuedAfter(Person([3; 6]), time)), encode(&(25_u32, [3_u8; 6], 7_u64)));
+        assert_eq!(encode(&ExtendedFact::HasPaged), encode(&26_u32));
     }
 
     #[test]
@@ -161,7 +165,8 @@ pub(crate) mod tests {
         let binding = crate::hooks::Hooks::default().next_binding(hook, Some(name.clone()), at);
         let version = crate::edits::Edits::default().next((old, None), Person([5; 6]), "hi").unwrap();
         let room = crate::Room { at, name, by: "ana".parse().unwrap(), is_archived: true, topic: "full".into() };
-        let facts = [Later::Room(room), Later::HookRoom(hook, binding), Later::Edited(version, new)];
+        let facts =
+            [ExtendedFact::Room(room), ExtendedFact::HookRoom(hook, binding), ExtendedFact::Edited(version, new)];
         let layout = (
             (14_u32, 1_u64, "db", "ana", true, "full"),
             (15_u32, hook, 1_u64, Some("db")),
@@ -176,13 +181,13 @@ pub(crate) mod tests {
         let hook_hex = "02".repeat(32);
         let id = MessageId { session: Session::new(Uuid::from_u128(1)), number: 2 };
         for (fact, hex) in [
-            (Later::HookRestored(hook, 3), format!("00000008{hook_hex}0000000000000003")),
-            (Later::HookConfirmed(hook, 3), format!("00000009{hook_hex}0000000000000003")),
-            (Later::Withdrawn(id), format!("00000011{:032x}0000000000000002", 1)),
+            (ExtendedFact::HookRestored(hook, 3), format!("00000008{hook_hex}0000000000000003")),
+            (ExtendedFact::HookConfirmed(hook, 3), format!("00000009{hook_hex}0000000000000003")),
+            (ExtendedFact::Withdrawn(id), format!("00000011{:032x}0000000000000002", 1)),
         ] {
             let bytes = encode(&fact);
             assert_eq!(bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>(), hex);
-            assert_eq!(LaterFact::new(&fact).read(), Some(fact));
+            assert_eq!(EncodedFact::new(&fact).read(), Some(fact));
         }
     }
 

@@ -17,7 +17,7 @@ impl Record {
     /// Facts about messages. They belong to the history, so a backup has these rows.
     pub const MESSAGE: &str = "message";
     /// Facts that version 0.1.1 does not know. They hold no token, and a backup has them too.
-    pub const LATER: &str = "later";
+    pub const EXTENDED_FACT: &str = "later";
     /// The private messages of guests and members.
     pub const PRIVATE: &str = "private";
     /// How far each guest has read, and what they have muted.
@@ -63,7 +63,7 @@ impl Record {
 
     /// Returns true for the kinds of rows that admit guests and hooks, or revoke them.
     pub fn may_grant_access(&self) -> bool {
-        [Self::ACCESS, Self::LATER].contains(&&*self.kind)
+        [Self::ACCESS, Self::EXTENDED_FACT].contains(&&*self.kind)
     }
 
     /// Returns true for the deletion or replacement of a private message, whose text should not stay behind in free space.

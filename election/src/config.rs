@@ -1,4 +1,4 @@
-//! The settings of an election: its speed and its patience.
+//! The settings of an election: its speed and its adaptive timeout.
 
 use std::time::Duration;
 

@@ -158,8 +158,8 @@ impl<P: Copy + Ord + Debug> Bully<P> {
     }
 
     /// Replaces the timeout with the longer one that slow or lossy links need. The configured one is the least.
-    pub fn handle_patience(&mut self, patience: Duration, now: Instant) {
-        self.step(now, |this| this.leadership.set_timeout(patience.max(this.timeout)));
+    pub fn handle_adaptive_timeout(&mut self, adaptive_timeout: Duration, now: Instant) {
+        self.step(now, |this| this.leadership.set_timeout(adaptive_timeout.max(this.timeout)));
     }
 
     /// Sets how late a timer may be before this peer assumes that the others have given it up. The configured timeout

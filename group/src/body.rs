@@ -1,7 +1,7 @@
 //! Bodies of the history's lines: text, entries of the application, proposals and votes.
 
 use bytes::Bytes;
-use history::{Author, Index, MessageId, Say};
+use history::{Author, Index, LogRecord, MessageId};
 use overlay::PeerId;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -45,9 +45,9 @@ pub enum Body {
 impl Body {
     /// Reads the body of a line, along with its author. Returns `None` if this version cannot read it. Of an erased
     /// line, it reads what remains.
-    pub fn read(say: &Say) -> Option<(PeerId, Self)> {
-        let body = history::readable(&say.body);
-        if let Some(author) = say.author {
+    pub fn read(record: &LogRecord) -> Option<(PeerId, Self)> {
+        let body = history::readable(&record.body);
+        if let Some(author) = record.author {
             return Some((PeerId::new(author.id()), overlay::decode(body).ok()?));
         }
         // Earlier versions have the author in the body: first of all, or behind the proposal of a vote.
@@ -94,9 +94,9 @@ pub struct Line {
 }
 
 /// Returns the program's own entry, if it is one.
-pub fn own_entry(index: Index, say: &Say) -> Option<event::Entry> {
-    match Body::read(say) {
-        Some((from, Body::Entry { kind, bytes })) => Some(event::Entry { index, id: say.id, from, kind, bytes }),
+pub fn own_entry(index: Index, record: &LogRecord) -> Option<event::Entry> {
+    match Body::read(record) {
+        Some((from, Body::Entry { kind, bytes })) => Some(event::Entry { index, id: record.id, from, kind, bytes }),
         _ => None,
     }
 }

@@ -1,21 +1,21 @@
-//! The messages added since protocol 9 was frozen.
+//! The group's tagged messages. A member can skip one that it does not know, so the protocol can grow by them.
 //!
 //! Each is a frame of its own: the byte [`ENVELOPE`], a `u16` tag, and the content. A member drops the tags that it
 //! does not know. The content of a tag never changes.
 
-use history::{Ballot, CompactLesson, DiskState, FlowMessage, Holes, Inquiry, Offer, Regime};
+use history::{Ballot, CompactCatchUpBatch, DiskState, FlowMessage, HistoryId, Holes, Inquiry, Offer};
 use overlay::{DecodeError, PeerId, decode, encode};
 use serde::{Deserialize, Serialize};
 
 use crate::condition::Condition;
-use crate::extension::ENVELOPE;
 use crate::fitness::{Probe, Vitals};
+use crate::layer::ENVELOPE;
 use crate::lease::Renewal;
 use crate::name::Name;
 use crate::private_line::PrivateLine;
 use crate::service::Tags;
 use crate::service::auto_upgrade::UpgradeReport;
-use crate::service::bootstrap::Stance;
+use crate::service::bootstrap::BootstrapState;
 use crate::service::level::Levels;
 use crate::service::resize::Counts;
 use crate::service::witness::Testimony;
@@ -31,7 +31,7 @@ pub(crate) const UNANSWERED: u64 = 16;
 pub(crate) const HEADLESS: u64 = 32;
 
 /// The bit of a member that is only an [observer](crate::service::Service::is_observer) if the voters are fixed.
-/// Towards a peer with another charter, every member without a vote sets it.
+/// Towards a peer with another initial configuration, every member without a vote sets it.
 pub(crate) const OBSERVER: u64 = 64;
 
 /// The bit of a peer that [never founds a group](crate::service::Service::joins_only).
@@ -62,8 +62,8 @@ pub(crate) enum Envelope {
     Condition(Condition),
     /// Tag 7: a private message that has waited at the sender, with the name of an author who is no longer there.
     Private(Name, PrivateLine),
-    /// Tag 8, urgent, before anything else from a strict member: its stance, and true if it wants an answer.
-    Stance(Stance, bool),
+    /// Tag 8, urgent, before anything else from a strict member: its bootstrap state, and true if it wants an answer.
+    BootstrapState(BootstrapState, bool),
     /// Tag 9, after each hello and with each condition, from a member that has tags.
     Tags(Tags),
     /// Tag 10, urgent, from a leader that steps down: a person chose the receiver, whatever its rank.
@@ -72,7 +72,7 @@ pub(crate) enum Envelope {
     Barrier(u64),
     /// Tag 12, urgent, in answer: the number and the index.
     BarrierAt(u64, u64),
-    /// Tag 13, urgent, before each stance, in answer to a hello, and whenever it changes.
+    /// Tag 13, urgent, before each bootstrap state, in answer to a hello, and whenever it changes.
     Levels(Levels),
     /// Tag 14, urgent, with each tag 13 once the number of voters has changed, and every second while there is one voter.
     Counts(Counts),
@@ -82,12 +82,13 @@ pub(crate) enum Envelope {
     Probe(Probe),
     /// Tag 17, urgent: flow control for members that have fallen behind.
     Flow(FlowMessage<PeerId>),
-    /// Tag 18, urgent, before each stance or first hello, and from a voter once a second while its disk commits.
+    /// Tag 18, urgent, before each bootstrap state or first hello, and from a voter once a second while its disk
+    /// commits.
     Testimony(Testimony),
     /// Tag 19, urgent, whenever it changes, and once a second while either end is in doubt.
     Doubt(DoubtReport),
     /// Tag 20, from the leader to members without a vote: decided entries that only name their long messages.
-    CompactLearn(Box<CompactLesson<PeerId>>),
+    CompactLearn(Box<CompactCatchUpBatch<PeerId>>),
     /// Tag 21, below level 4 without fixed voters: in answer to a first hello, once the rise is wanted, and from the
     /// leader when it loses a member with a disk.
     Upgrade(UpgradeReport),
@@ -112,15 +113,15 @@ pub(crate) struct Hello {
 pub(crate) struct DiskReport {
     pub(crate) state: DiskState,
     /// The history to which the sender has offered all the displaced lines it can, and those that still wait.
-    pub(crate) salvaged: Option<(Regime<PeerId>, Holes)>,
+    pub(crate) salvaged: Option<(HistoryId<PeerId>, Holes)>,
     /// The id under which the sender voted before members had keys.
     pub(crate) former_id: Option<PeerId>,
 }
 
 impl DiskReport {
     /// Returns the lines that still wait, or `None` while the disk may have more to offer to this history.
-    pub(crate) fn holes_in(&self, history: Option<Regime<PeerId>>) -> Option<&Holes> {
-        self.salvaged.as_ref().filter(|(regime, _)| Some(*regime) == history).map(|(_, holes)| holes)
+    pub(crate) fn holes_in(&self, history: Option<HistoryId<PeerId>>) -> Option<&Holes> {
+        self.salvaged.as_ref().filter(|(history_id, _)| Some(*history_id) == history).map(|(_, holes)| holes)
     }
 }
 
@@ -135,7 +136,7 @@ impl Envelope {
             Self::Grant(ballot, round) => encode(&(ENVELOPE, 5_u16, ballot, round)),
             Self::Condition(condition) => encode(&(ENVELOPE, 6_u16, condition)),
             Self::Private(name, line) => encode(&(ENVELOPE, 7_u16, name, line)),
-            Self::Stance(stance, asks) => encode(&(ENVELOPE, 8_u16, stance, asks)),
+            Self::BootstrapState(bootstrap_state, asks) => encode(&(ENVELOPE, 8_u16, bootstrap_state, asks)),
             Self::Tags(tags) => encode(&(ENVELOPE, 9_u16, tags)),
             Self::Appointment => encode(&(ENVELOPE, 10_u16)),
             Self::Barrier(number) => encode(&(ENVELOPE, 11_u16, number)),
@@ -147,7 +148,7 @@ impl Envelope {
             Self::Flow(message) => encode(&(ENVELOPE, 17_u16, message)),
             Self::Testimony(testimony) => encode(&(ENVELOPE, 18_u16, testimony)),
             Self::Doubt(report) => encode(&(ENVELOPE, 19_u16, report)),
-            Self::CompactLearn(lesson) => encode(&(ENVELOPE, 20_u16, lesson)),
+            Self::CompactLearn(catch_up_batch) => encode(&(ENVELOPE, 20_u16, catch_up_batch)),
             Self::Upgrade(report) => encode(&(ENVELOPE, 21_u16, report)),
         }
     }
@@ -163,7 +164,9 @@ impl Envelope {
             [0, 5, content @ ..] => decode(content).map(|(ballot, round)| Self::Grant(ballot, round)),
             [0, 6, content @ ..] => decode(content).map(Self::Condition),
             [0, 7, content @ ..] => decode(content).map(|(name, line)| Self::Private(name, line)),
-            [0, 8, content @ ..] => decode(content).map(|(stance, asks)| Self::Stance(stance, asks)),
+            [0, 8, content @ ..] => {
+                decode(content).map(|(bootstrap_state, asks)| Self::BootstrapState(bootstrap_state, asks))
+            }
             [0, 9, content @ ..] => decode(content).map(Self::Tags),
             [0, 10] => Ok(Self::Appointment),
             [0, 11, content @ ..] => decode(content).map(Self::Barrier),
@@ -183,7 +186,7 @@ impl Envelope {
 
     /// Returns true for what passes between peers before they know that they have the same fixed voters.
     pub(crate) fn is_for_gate(&self) -> bool {
-        matches!(self, Self::Stance(..) | Self::Levels(_) | Self::Counts(_) | Self::Testimony(_))
+        matches!(self, Self::BootstrapState(..) | Self::Levels(_) | Self::Counts(_) | Self::Testimony(_))
     }
 
     pub(crate) fn is_urgent(&self) -> bool {
@@ -208,7 +211,7 @@ pub(crate) mod tests {
     use crate::lease::Outstanding;
     use crate::service::auto_upgrade::{KnownMember, Sighting};
     use crate::service::resize::CountSet;
-    use crate::service::{Charter, Level, Origin};
+    use crate::service::{InitialConfig, Level, Origin};
 
     /// One envelope of each tag, with its bytes.
     pub(crate) fn golden() -> [(Envelope, String); 25] {
@@ -219,13 +222,13 @@ pub(crate) mod tests {
         let (one, two) = ("0000000000000001", "0000000000000002");
         let (peer, zero, second) = (PeerId::new(uuid), "0".repeat(16), Duration::from_secs(1));
         let (ballot, ballot_hex) =
-            (Ballot { regime: Regime::founded(peer), round: 1, peer }, format!("{zero}{id}{one}{id}"));
+            (Ballot { history_id: HistoryId::founded(peer), round: 1, peer }, format!("{zero}{id}{one}{id}"));
         let renewal =
             Renewal { ballot, round: 2, noted: Some((1, Outstanding { length: second, holder: Some(peer) })) };
         let condition = Condition { has_slow_disk: true, timeout: second, lossy: vec![peer], ..Condition::default() };
         let message = history::MessageId { session: Session::new(uuid), number: 2 };
         let line = PrivateLine { id: message, from: peer, to: peer, sent_at: Default::default(), text: "b".into() };
-        let charter = Charter { founders: vec![peer], is_sealed: true };
+        let initial_config = InitialConfig { founders: vec![peer], is_sealed: true };
         let counts =
             Counts { current: 1.try_into().unwrap(), accepted: CountSet::default().with(1).with(3), has_seed: true };
         let mut tags = Tags::default();
@@ -252,18 +255,24 @@ pub(crate) mod tests {
             ),
             (Envelope::Probe(Probe::Ping(second)), format!("02001000000000{one}00000000")),
             (Envelope::Probe(Probe::Echo(second, "a".into())), format!("02001000000003{one}00000000{one}61")),
-            (Envelope::Stance(Stance::Blank(1.try_into().unwrap()), true), format!("02000800000002{one}01")),
             (
-                Envelope::Stance(Stance::Restored(Origin(charter.clone())), false),
+                Envelope::BootstrapState(BootstrapState::Blank(1.try_into().unwrap()), true),
+                format!("02000800000002{one}01"),
+            ),
+            (
+                Envelope::BootstrapState(BootstrapState::Restored(Origin(initial_config.clone())), false),
                 format!("02000800000004{one}{id}0100"),
             ),
-            (Envelope::Stance(Stance::Bound(charter), false), format!("02000800000003{one}{id}0100")),
+            (
+                Envelope::BootstrapState(BootstrapState::Bound(initial_config), false),
+                format!("02000800000003{one}{id}0100"),
+            ),
             (Envelope::Tags(tags), format!("020009{one}{one}61{one}62")),
             (Envelope::Appointment, "02000a".into()),
             (Envelope::Levels(Levels { understood: Level::TWO, bound: Level::ONE }), "02000d00020001".into()),
             (Envelope::Counts(counts), format!("02000e{one}0a01")),
             (
-                Envelope::Flow(FlowMessage::Progress { history: ballot.regime, decided: 2 }),
+                Envelope::Flow(FlowMessage::Progress { history: ballot.history_id, decided: 2 }),
                 format!("02001100000000{zero}{id}{two}"),
             ),
             (Envelope::Flow(FlowMessage::Request(history::Feed::Nothing)), "0200110000000100000002".into()),
@@ -290,7 +299,7 @@ pub(crate) mod tests {
         let second = Duration::from_secs(1);
         let message = history::MessageId { session: Session::new(uuid), number: 2 };
         let peer = PeerId::new(uuid);
-        let ballot = Ballot { regime: Regime::founded(peer), round: 1, peer };
+        let ballot = Ballot { history_id: HistoryId::founded(peer), round: 1, peer };
         // An inquiry's fields are private, so only its debug form shows that they were read in the right order.
         let inquiry: Inquiry<PeerId> = decode(&encode(&(2_u64, ballot)).unwrap()).unwrap();
         assert_eq!(format!("{inquiry:?}"), format!("Inquiry {{ doubt: 2, ballot: {ballot:?} }}"));
@@ -313,7 +322,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn a_compact_lesson_keeps_its_bytes() {
+    fn a_compact_catch_up_batch_keeps_its_bytes() {
         // Its entries are those of `Compact`, which has golden bytes of its own.
         let frame =
             [&[2, 0, 20][..], &[0; 8], &[7; 16], &1_u64.to_be_bytes(), &[0], &[0; 8], &2_u64.to_be_bytes()].concat();

@@ -18,10 +18,10 @@ pub struct Fence(#[doc(hidden)] pub history::Ballot<PeerId>);
 impl Fence {
     /// Returns bytes of constant length that compare as the fence does.
     pub fn to_bytes(self) -> [u8; 48] {
-        let history::Ballot { regime, round, peer } = self.0;
-        let by = !u128::from_be_bytes(*regime.by.0.uuid().as_bytes());
+        let history::Ballot { history_id, round, peer } = self.0;
+        let by = !u128::from_be_bytes(*history_id.by.0.uuid().as_bytes());
         let mut bytes = [0; 48];
-        bytes[..8].copy_from_slice(&regime.number.to_be_bytes());
+        bytes[..8].copy_from_slice(&history_id.number.to_be_bytes());
         bytes[8..24].copy_from_slice(&by.to_be_bytes());
         bytes[24..32].copy_from_slice(&round.to_be_bytes());
         bytes[32..].copy_from_slice(peer.uuid().as_bytes());

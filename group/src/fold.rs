@@ -227,7 +227,7 @@ impl Fold {
         let mut changed = self.refold();
         self.at = index.number() + piece.count() - 1;
         // Most lines are chat.
-        let concerns_state = piece.lines().is_none_or(|lines| lines.bodies().any(is_step));
+        let concerns_state = piece.records().is_none_or(|lines| lines.bodies().any(is_step));
         if !applies || !concerns_state {
             return changed;
         }
@@ -317,25 +317,25 @@ pub(crate) fn is_step(body: &[u8]) -> bool {
 /// Returns the part of an entry that concerns the state, if there is one.
 fn step_of(entry: &Entry<PeerId>) -> Option<Step> {
     match entry {
-        Entry::Line(say) if Body::is_of_proposals(&say.body) => {
-            let step = match Body::read(say)? {
+        Entry::Record(record) if Body::is_of_proposals(&record.body) => {
+            let step = match Body::read(record)? {
                 (from, Body::Open { name, text, .. }) => {
                     text::check(&text).ok()?;
-                    proposals::Step::Open { id: say.id, from, name, text }
+                    proposals::Step::Open { id: record.id, from, name, text }
                 }
                 (from, Body::Vote { proposal, consent, .. }) => proposals::Step::Vote { proposal, from, consent },
                 (_, Body::Line(_) | Body::Entry { .. }) => return None,
             };
             Some(Step::Proposals(step))
         }
-        Entry::Line(say) if resize::Request::is_request(&say.body) => {
-            resize::Request::read(&say.body).map(|request| Step::Resize(say.id, request))
+        Entry::Record(record) if resize::Request::is_request(&record.body) => {
+            resize::Request::read(&record.body).map(|request| Step::Resize(record.id, request))
         }
-        Entry::Line(say) if Label::is_label(&say.body) => {
-            Label::read(&say.body).map(|label| Step::Label(say.id, label))
+        Entry::Record(record) if Label::is_label(&record.body) => {
+            Label::read(&record.body).map(|label| Step::Label(record.id, label))
         }
-        Entry::Line(say) if Outcome::is_outcome(&say.body) => Outcome::read(&say.body).map(Step::Outcome),
-        Entry::Line(say) => once::Step::read(&say.body).map(|step| Step::Runs(say.id, step)),
+        Entry::Record(record) if Outcome::is_outcome(&record.body) => Outcome::read(&record.body).map(Step::Outcome),
+        Entry::Record(record) => once::Step::read(&record.body).map(|step| Step::Runs(record.id, step)),
         Entry::Note { tag: proposals::NOTE, body } => {
             overlay::decode(body).ok().map(|note| Step::Proposals(proposals::Step::Note(note)))
         }

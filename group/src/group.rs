@@ -9,8 +9,8 @@
 //! next. The *roster* is the leader's list of members, and a *user* chats through a member's *gateway* without being a
 //! member. The *history* is the replicated log, and the *voters* are the members whose quorum confirms its entries.
 //! With *fixed voters*, a group has a set number of voters and stops without a majority. Such a group is identified by
-//! its *charter*, the ids of its founders, and its leader works only under a *lease*. A *run* is one lifetime of a
-//! member's process. `docs/glossary.md` has the other terms.
+//! its *initial configuration*, the ids of its founders, and its leader works only under a *lease*. A *run* is one
+//! lifetime of a member's process. `docs/glossary.md` has the other terms.
 //!
 //! # The parts of a member
 //!
@@ -89,7 +89,7 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use history::{DisplacedRead, Entries, History, MessageId, Read, Say};
+use history::{DisplacedRead, Entries, History, LogRecord, MessageId, Read};
 use overlay::{Address, DialError, PeerId, PeerInfo, Unreachable};
 
 use self::engine::Engine;
@@ -110,7 +110,7 @@ use crate::condition::Condition;
 use crate::envelope::Envelope;
 use crate::error::{BacklogFull, Ended, MsgError, RemoveError, SayError, TakeoverError};
 use crate::event::Private;
-use crate::extension::{self, Extension};
+use crate::layer::{self, LayerInput};
 use crate::message::Request;
 use crate::name::Name;
 
@@ -210,8 +210,8 @@ impl Group {
     pub fn handle_barred(&mut self, by: Option<PeerId>, ban: Option<u64>, now: Now) {
         let Engine { gate, members, membership, cx, .. } = self.at(now);
         // A group that was restored from this group's backup, for example as a drill, knows this member's id. But it
-        // has another charter, and its removals count only there.
-        if by.is_some_and(|by| gate.foreigners.charter_of(by).is_some()) {
+        // has another initial configuration, and its removals count only there.
+        if by.is_some_and(|by| gate.foreigners.initial_config_of(by).is_some()) {
             return;
         }
         // Only the refusals of members are counted. One that refuses this peer is unreachable, and so soon drops off
@@ -230,7 +230,7 @@ impl Group {
         }
         if !is_outdated && membership.is_member() && members.is_shut_out() {
             membership.end(Output::Expelled, members, cx);
-        } else if membership.is_member() && gate.charter().is_some() {
+        } else if membership.is_member() && gate.initial_config().is_some() {
             // The wait for more refusals is long enough to run a job twice. So with fixed voters, the first refusal by
             // a voter already suspends this member's work, which happens as the engine settles (decision 18).
             self.engine.settle();
@@ -257,19 +257,19 @@ impl Group {
         }
     }
 
-    /// Takes the [patience](overlay::LinkHealth::patience) of the link to each neighbour, which is how long that link
-    /// may be silent before it counts as lost. Call it before a timeout.
+    /// Takes the [adaptive timeout](overlay::LinkHealth::adaptive_timeout) of the link to each neighbour, which is how
+    /// long that link may be silent before it counts as lost. Call it before a timeout.
     ///
     /// The group's own timeouts follow the link to the leader or the median link, whichever is slower. So a single slow
     /// member slows nobody else.
-    pub fn handle_patience(&mut self, links: &BTreeMap<PeerId, Duration>, now: Now) {
+    pub fn handle_adaptive_timeout(&mut self, links: &BTreeMap<PeerId, Duration>, now: Now) {
         let Engine { members, cx, layers, .. } = self.at(now);
         let mut sorted: Vec<_> = links.values().collect();
         sorted.sort_unstable();
         let Some(slowest) = sorted.last() else { return };
         let median = sorted[(sorted.len() - 1) / 2];
         let to_leader = members.election().leader().and_then(|leader| links.get(&leader));
-        layers.patience = *to_leader.unwrap_or(median).max(median);
+        layers.adaptive_timeout = *to_leader.unwrap_or(median).max(median);
         layers.update_election_timeout(links.len(), members, now.instant);
         // The log's own wait for an answer grows by as much as the slowest link needs beyond the timeout.
         cx.timeline.history_mut().log_mut().set_slack(slowest.saturating_sub(layers.timeout));
@@ -337,9 +337,9 @@ impl Group {
         self.engine.layers.versions.is_headless = true;
     }
 
-    /// Returns the next input for the [layers](crate::extension) above the group.
-    pub fn poll_extension(&mut self) -> Option<Extension> {
-        self.engine.cx.outbox.pop_extension()
+    /// Returns the next input for the [layers](crate::layer) above the group.
+    pub fn poll_layer_input(&mut self) -> Option<LayerInput> {
+        self.engine.cx.outbox.pop_layer_input()
     }
 
     /// Returns a read of the *displaced* messages: those that were confirmed in a history that lost a merge, and that
@@ -350,7 +350,7 @@ impl Group {
     }
 
     /// Takes the result of a read from [`poll_displaced`](Self::poll_displaced): see [`history::Salvage::handle_read`].
-    pub fn handle_displaced(&mut self, read: DisplacedRead, page: Option<Vec<Say>>, now: Now) {
+    pub fn handle_displaced(&mut self, read: DisplacedRead, page: Option<Vec<LogRecord>>, now: Now) {
         self.step(now, |engine| engine.layers.recovery.handle_read(read, page, now.instant));
     }
 
@@ -396,7 +396,7 @@ impl Group {
     }
 
     /// Like [`say`](Self::say), but first sends an annotation of at most [`MAX_ENTRY_BYTES`](crate::MAX_ENTRY_BYTES)
-    /// with a tag and content that only a [layer](crate::extension) understands.
+    /// with a tag and content that only a [layer](crate::layer) understands.
     ///
     /// # Errors
     ///
@@ -431,7 +431,7 @@ impl Group {
         let timeline = &mut self.at(now).cx.timeline;
         let author = timeline.run().speaking_for(user.uuid()).ok_or(Ended)?;
         let body = Body::Line(Line { name, sent_at: now.wall, text });
-        Ok(timeline.say_annotated(author, extension::annotation_body(tag, content), &body, now)?)
+        Ok(timeline.say_annotated(author, layer::annotation_body(tag, content), &body, now)?)
     }
 
     /// Puts a program's own entry into the history. Every member emits [`Event::Entry`](crate::Event::Entry) when it

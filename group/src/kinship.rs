@@ -16,9 +16,9 @@ use overlay::PeerId;
 use crate::envelope::Envelope;
 use crate::message::{self, Incoming, Message};
 use crate::register::Register;
-use crate::service::bootstrap::Stance;
+use crate::service::bootstrap::BootstrapState;
 use crate::service::level::Levels;
-use crate::service::{Charter, Level, Origin, Relation};
+use crate::service::{InitialConfig, Level, Origin, Relation};
 
 /// How a peer's group relates to the remembered one.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -35,7 +35,7 @@ pub enum Kinship {
 #[derive(Clone, Debug)]
 pub struct Kin {
     identities: BTreeSet<PeerId>,
-    charter: Option<Charter>,
+    initial_config: Option<InitialConfig>,
     origin: Origin,
 }
 
@@ -44,18 +44,18 @@ impl Kin {
     pub fn new(
         members: impl Iterator<Item = PeerId>,
         register: &Register,
-        charter: Option<Charter>,
+        initial_config: Option<InitialConfig>,
         origin: Origin,
     ) -> Self {
-        Self { identities: members.chain(register.holders()).collect(), charter, origin }
+        Self { identities: members.chain(register.holders()).collect(), initial_config, origin }
     }
 
     /// Returns the frames to send to a peer, again and again until one of its own is [judged](Self::judge).
     pub fn questions() -> Vec<Vec<u8>> {
         // A group at level 4 shows its roster only to a peer that understands that level.
         let levels = Envelope::Levels(Levels { understood: Level::LATEST, bound: Level::ONE });
-        let stance = Envelope::Stance(Stance::Open, true);
-        let questions = [Message::Envelope(levels), Message::Envelope(stance), Message::Pull];
+        let bootstrap_state = Envelope::BootstrapState(BootstrapState::Open, true);
+        let questions = [Message::Envelope(levels), Message::Envelope(bootstrap_state), Message::Pull];
         questions.iter().filter_map(|question| question.to_frame().ok()).collect()
     }
 
@@ -63,12 +63,14 @@ impl Kin {
     pub fn judge(&self, frame: Bytes) -> Option<Kinship> {
         let Incoming::Message(message) = message::read_frame(frame).ok()? else { return None };
         match *message {
-            Message::Envelope(Envelope::Stance(stance, _)) => match (&stance, &self.charter) {
-                (Stance::Restored(theirs), None) => Some(compare(&self.origin.0, &theirs.0)),
-                (Stance::Restored(_), Some(_)) => Some(Kinship::Other),
-                (_, Some(own)) => stance.sealed().map(|theirs| compare(own, theirs)),
-                (_, None) => stance.sealed().map(|_| Kinship::Other),
-            },
+            Message::Envelope(Envelope::BootstrapState(bootstrap_state, _)) => {
+                match (&bootstrap_state, &self.initial_config) {
+                    (BootstrapState::Restored(theirs), None) => Some(compare(&self.origin.0, &theirs.0)),
+                    (BootstrapState::Restored(_), Some(_)) => Some(Kinship::Other),
+                    (_, Some(own)) => bootstrap_state.sealed().map(|theirs| compare(own, theirs)),
+                    (_, None) => bootstrap_state.sealed().map(|_| Kinship::Other),
+                }
+            }
             // The group from before a restore has the same identities, but it is another group now.
             Message::Roster(_) if self.origin != Origin::default() => Some(Kinship::Other),
             Message::Roster(roster) => {
@@ -82,7 +84,7 @@ impl Kin {
     }
 }
 
-fn compare(own: &Charter, theirs: &Charter) -> Kinship {
+fn compare(own: &InitialConfig, theirs: &InitialConfig) -> Kinship {
     match own.relation_of(theirs) {
         _ if own.founders() == theirs.founders() => Kinship::Same,
         Relation::Restored | Relation::OtherRestore => Kinship::Restored,

@@ -30,7 +30,7 @@
 //! After each input, the driver:
 //!
 //! 1. calls [`Group::poll_output`] until it returns `None`, and does what each [`Output`] says. Before each output,
-//!    and after the last, it takes all of [`Group::poll_extension`];
+//!    and after the last, it takes all of [`Group::poll_layer_input`];
 //! 2. calls [`Group::poll_timeout`], and waits for that instant or the next input, whichever is first. At that instant
 //!    it calls [`Group::handle_timeout`].
 //!
@@ -123,7 +123,6 @@ pub mod delay;
 mod envelope;
 mod error;
 mod event;
-pub mod extension;
 mod fence;
 mod filter;
 pub mod fitness;
@@ -133,6 +132,7 @@ pub mod fuzz;
 mod group;
 mod key;
 pub mod kinship;
+pub mod layer;
 mod leaders;
 mod lease;
 mod limits;

@@ -4,14 +4,14 @@
 //! cast bytes, unchanged. Casts have a kind of their own because a flood of them is the heaviest load of a mesh.
 
 use bytes::{Buf, Bytes};
-use history::{Baseline, CompactAccept, Index, Lineage, LogMessage, MessageId, Say};
+use history::{Baseline, CompactAccept, Index, Lineage, LogMessage, LogRecord, MessageId};
 use overlay::{Class, DecodeError, PeerId, Unreachable};
 use serde::{Deserialize, Serialize};
 
 use crate::calc::ExpressionError;
 use crate::envelope::Envelope;
 use crate::error::{NameRefusal, RemoveRefusal};
-use crate::extension;
+use crate::layer;
 use crate::name::Name;
 pub(crate) use crate::private_line::PrivateLine;
 use crate::register::Decision;
@@ -100,7 +100,7 @@ pub(crate) struct Welcome {
     /// The lineage of the leader's log, and the number of its decided places.
     pub(crate) decided: (Lineage<PeerId>, u64),
     /// The last confirmed lines, with their places.
-    pub(crate) recent: Vec<(Index, Say)>,
+    pub(crate) recent: Vec<(Index, LogRecord)>,
 }
 
 /// A request to the leader.
@@ -156,7 +156,7 @@ pub(crate) enum Incoming {
     Message(Box<Message>),
     Cast(Bytes),
     /// The tag and content of an envelope for a layer above the group.
-    Extension(u16, Bytes),
+    LayerInput(u16, Bytes),
 }
 
 impl Message {
@@ -194,7 +194,7 @@ impl Message {
             Self::Election(E::Coordinator { .. }) => "Coordinator",
             Self::Election(E::Heartbeat { .. }) => "Heartbeat",
             Self::Election(E::Yield { .. }) => "Yield",
-            Self::Pool(P::Lines(_)) => "Lines",
+            Self::Pool(P::Records(_)) => "Lines",
             Self::Pool(P::Digest { .. }) => "Digest",
             Self::Pool(P::Pull { .. }) => "LinePull",
             Self::Pool(P::Rest { .. }) => "Rest",
@@ -208,7 +208,7 @@ impl Message {
             Self::Envelope(Envelope::CompactLearn(_)) => "CompactLearn",
             Self::Decisions(_) => "Decisions",
             Self::Envelope(Envelope::Renewal(_) | Envelope::Grant(..)) => "Lease",
-            Self::Envelope(Envelope::Stance(..)) => "Stance",
+            Self::Envelope(Envelope::BootstrapState(..)) => "Stance",
             Self::Envelope(Envelope::Vitals(_) | Envelope::Probe(_)) => "Fitness",
             Self::Envelope(Envelope::Flow(_)) => "Flow",
             Self::Envelope(_) => "Envelope",
@@ -219,7 +219,7 @@ impl Message {
     /// that answer a request. Pools compare their lines as soon as one side knows the other.
     pub(crate) fn is_for_members(&self) -> bool {
         match self {
-            Self::Pool(message) => matches!(message, history::Message::Lines(_)),
+            Self::Pool(message) => matches!(message, history::Message::Records(_)),
             Self::Log(_) | Self::Compact(_) | Self::Private(_) | Self::Claims(_) | Self::Request(..) => true,
             // Former members may send these too, which the receiver checks.
             Self::Decisions(_) => false,
@@ -256,8 +256,8 @@ pub(crate) fn read_frame(mut frame: Bytes) -> Result<Incoming, DecodeError> {
             Ok(Incoming::Cast(frame))
         }
         Some(&MESSAGE) => Ok(Incoming::Message(Box::new(overlay::decode(&frame[1..])?))),
-        Some(&extension::ENVELOPE) => Ok(match extension::split(&frame) {
-            Some((tag, content)) => Incoming::Extension(tag, content),
+        Some(&layer::ENVELOPE) => Ok(match layer::split(&frame) {
+            Some((tag, content)) => Incoming::LayerInput(tag, content),
             None => Incoming::Message(Box::new(Message::Envelope(Envelope::read(&frame[1..])?))),
         }),
         Some(other) => Err(DecodeError::FrameKind(*other)),

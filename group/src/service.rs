@@ -3,13 +3,14 @@
 //! A chat prefers to go on. Any member may found a group, and the *voters*, who confirm the entries of the log, shrink
 //! to one as members leave. A service prefers to stop: if hosts a, b and c share a nightly job, and a restarts with an
 //! empty disk while it is cut off, it must not found a second group and run the job too. So a group with *fixed voters*
-//! is founded once, by members that have all stored the same [`Charter`], the list of their ids. It never mixes with
-//! another group, and stops without a majority of its voters.
+//! is founded once, by members that have all stored the same [`InitialConfig`], the list of their ids. It never mixes
+//! with another group, and stops without a majority of its voters.
 //!
 //! This file has the settings of such a member ([`Service`]), and what it asks of its *driver*, the code that does the
-//! I/O ([`Duty`]). The submodules are these:
+//! I/O ([`DriverAction`]). The submodules are these:
 //!
-//! - Getting into a group: `charter`, `origin`, `bootstrap`, `choice`, `obstacle`, `foreigners` and `locked_out`.
+//! - Getting into a group: `initial_config`, `origin`, `bootstrap`, `choice`, `obstacle`, `foreigners` and
+//!   `locked_out`.
 //! - Changing it: `level` for the version of its rules, and `resize` for the number of voters. `auto_upgrade` raises the
 //!   level of a group whose voters are not fixed.
 //! - Noticing a disk that was replaced by an old copy: `witness` and `lineage`.
@@ -17,9 +18,9 @@
 
 pub(crate) mod auto_upgrade;
 pub(crate) mod bootstrap;
-mod charter;
 mod choice;
 pub(crate) mod foreigners;
+mod initial_config;
 pub(crate) mod level;
 mod lineage;
 pub(crate) mod locked_out;
@@ -42,9 +43,9 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 pub use self::auto_upgrade::UpgradeRecord;
-pub use self::charter::Relation;
-pub use self::charter::{Charter, VoterCount, VoterCountError};
 pub use self::foreigners::{ForeignGroup, Foreigner};
+pub use self::initial_config::Relation;
+pub use self::initial_config::{InitialConfig, VoterCount, VoterCountError};
 pub use self::level::{Level, LevelObstacles, UpgradeError};
 pub use self::lineage::Lineage;
 pub use self::machine::Machine;
@@ -75,8 +76,8 @@ pub struct Service {
     /// A number of voters that the group must have, or have had. Without it, a member that has no *history* yet, which
     /// is the log of a group, joins a group with or without fixed voters.
     pub voters: Option<VoterCount>,
-    /// The charter that the disk has kept.
-    pub charter: Option<Charter>,
+    /// The initial configuration that the disk has kept.
+    pub initial_config: Option<InitialConfig>,
     /// How long work may go on after the lease has ended, at most [`MAX_STOPPING`]. A successor waits for it.
     pub stopping: Duration,
     /// What this member tells the others about itself.
@@ -126,11 +127,11 @@ pub enum Listing {
     Unlisted,
 }
 
-/// An action for the driver: see [`Group::poll_duty`](crate::Group::poll_duty).
+/// An action for the driver: see [`Group::poll_driver_action`](crate::Group::poll_driver_action).
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Duty {
+pub enum DriverAction {
     /// Put this on the disk, if there is one, and then call [`Group::handle_stored`](crate::Group::handle_stored).
-    Store(Charter),
+    Store(InitialConfig),
     /// The same for an origin, which is to come back in [`Recovered::origin`](crate::Recovered::origin).
     StoreOrigin(Origin),
     /// From now on exactly these peers get no *links* (connections to this member), because they have another history.

@@ -1,4 +1,4 @@
-//! The tags of all envelopes between members that belong to [layers](crate::extension).
+//! The tags of all envelopes between members that belong to [layers](crate::layer).
 //!
 //! A number is never reused, and the content of a released tag never changes. The content of a *request* begins with a
 //! `u64` that numbers it.
@@ -24,8 +24,8 @@ pub const TAG_WORK: u16 = 261;
 /// The questions and answers about the voters' clocks.
 pub const TAG_CLOCK: u16 = 262;
 
-/// The chat's gossip of later facts.
-pub const TAG_LATER_FACTS: u16 = 263;
+/// The chat's gossip of extended facts.
+pub const TAG_EXTENDED_FACTS: u16 = 263;
 
 /// A request about a hook's alert.
 pub const TAG_ALERT: u16 = 264;

@@ -1,4 +1,4 @@
-//! The log's answer to a pull for lines that have left the pool (pure).
+//! The log's answer to a pull for records that have left the pool (pure).
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -6,24 +6,24 @@ use std::ops::Range;
 use crate::{Batch, Session};
 
 /// The greatest weight of an answer, unless its first batch is heavier. The messages that start a merge queue behind
-/// it, and the merge brings the same lines again.
+/// it, and the merge brings the same records again.
 const MAX_ANSWER_BYTES: usize = 32 * 1024;
 
-/// The lines of an answer, up to a size limit, and the state of the other wanted lines.
+/// The records of an answer, up to a size limit, and the state of the other wanted records.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Answer {
-    /// The lines, in the order of the log.
-    pub(crate) lines: Vec<Batch>,
-    /// The sessions that the answer does not finish or whose lines the log lacks, each with the next number to pull.
+    /// The records, in the order of the log.
+    pub(crate) records: Vec<Batch>,
+    /// The sessions that the answer does not finish or whose records the log lacks, each with the next number to pull.
     pub(crate) rest: Vec<(Session, u64)>,
-    /// The first number of each session that these lines do not reach. Sessions that ran out of room are left out.
+    /// The first number of each session that these records do not reach. Sessions that ran out of room are left out.
     pub(crate) next: BTreeMap<Session, u64>,
 }
 
 impl Answer {
-    /// Looks for the wanted numbers of each session among the lines of a log.
+    /// Looks for the wanted numbers of each session among the records of a log.
     pub(crate) fn new<'a>(log: impl Iterator<Item = &'a Batch>, mut wanted: BTreeMap<Session, Range<u64>>) -> Self {
-        let mut lines = Vec::new();
+        let mut records = Vec::new();
         let mut rest = Vec::new();
         let mut room = MAX_ANSWER_BYTES;
         for batch in log {
@@ -32,11 +32,11 @@ impl Answer {
                 continue;
             }
             let Some(found) = batch.numbered(numbers.clone()) else { continue };
-            match room.checked_sub(found.weight()).or(lines.is_empty().then_some(0)) {
+            match room.checked_sub(found.weight()).or(records.is_empty().then_some(0)) {
                 Some(left) => {
                     room = left;
                     numbers.start = found.numbers().end;
-                    lines.push(found);
+                    records.push(found);
                 }
                 None => {
                     rest.push((batch.session(), numbers.start));
@@ -47,7 +47,7 @@ impl Answer {
         let lost = wanted.iter().filter(|(_, numbers)| !numbers.is_empty());
         rest.extend(lost.map(|(session, numbers)| (*session, numbers.end)));
         let next = wanted.into_iter().map(|(session, numbers)| (session, numbers.start)).collect();
-        Self { lines, rest, next }
+        Self { records, rest, next }
     }
 }
 
@@ -57,33 +57,33 @@ mod tests {
     use uuid::Uuid;
 
     use super::*;
-    use crate::{MessageId, Say};
+    use crate::{LogRecord, MessageId};
 
     fn session(n: u128) -> Session {
         Session::new(Uuid::from_u128(n))
     }
 
-    fn line(of: u128, number: u64, bytes: usize) -> Batch {
+    fn record(of: u128, number: u64, bytes: usize) -> Batch {
         let id = MessageId { session: session(of), number };
         let body = Bytes::from(vec![0; bytes]);
-        Say { id, lamport: number, after: None, heads: Vec::new(), body, author: None }.into()
+        LogRecord { id, lamport: number, after: None, heads: Vec::new(), body, author: None }.into()
     }
 
     #[test]
-    fn lines_come_in_their_order_and_what_the_log_lacks_is_said_to_be_lost() {
-        let in_a_row = Batch::gather([line(1, 0, 1), line(1, 1, 1)].iter().flat_map(Batch::lines));
-        let log = [&in_a_row[..], &[line(2, 0, 1), line(2, 2, 1)]].concat();
+    fn records_come_in_their_order_and_what_the_log_lacks_is_said_to_be_lost() {
+        let in_a_row = Batch::gather([record(1, 0, 1), record(1, 1, 1)].iter().flat_map(Batch::records));
+        let log = [&in_a_row[..], &[record(2, 0, 1), record(2, 2, 1)]].concat();
         let wanted = [(session(1), 1..2), (session(2), 1..3)].into();
-        let Answer { lines, rest, next } = Answer::new(log.iter(), wanted);
-        assert_eq!(lines, [line(1, 1, 1)]);
+        let Answer { records, rest, next } = Answer::new(log.iter(), wanted);
+        assert_eq!(records, [record(1, 1, 1)]);
         assert_eq!((rest, next), (vec![(session(2), 3)], [(session(1), 2), (session(2), 1)].into()));
     }
 
     #[test]
     fn what_has_no_room_is_to_be_asked_for_again() {
-        let log: Vec<_> = (0..3).map(|number| line(1, number, MAX_ANSWER_BYTES / 2)).collect();
-        let Answer { lines, rest, next } = Answer::new(log.iter(), [(session(1), 0..3)].into());
-        assert_eq!((lines.len() as u64, next.len()), (rest[0].1, 0));
-        assert!(lines.len() < 3);
+        let log: Vec<_> = (0..3).map(|number| record(1, number, MAX_ANSWER_BYTES / 2)).collect();
+        let Answer { records, rest, next } = Answer::new(log.iter(), [(session(1), 0..3)].into());
+        assert_eq!((records.len() as u64, next.len()), (rest[0].1, 0));
+        assert!(records.len() < 3);
     }
 }

@@ -1,13 +1,13 @@
-//! The authors of lines, and the ids that follow from them.
+//! The authors of records, and the ids that follow from them.
 
 use serde::{Deserialize, Serialize};
 use uuid::{Builder, Uuid};
 
 use crate::{Session, sha256};
 
-/// The author of a line: one run of a peer, or a user that takes part through this run.
+/// The author of a record: one run of a peer, or a user that takes part through this run.
 ///
-/// The session of the run follows from its peer, and so do the ids of its users. So no line can stand in a session of
+/// The session of the run follows from its peer, and so do the ids of its users. So no record can stand in a session of
 /// one peer and name another one as its author.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Author {
@@ -19,13 +19,13 @@ pub struct Author {
 }
 
 impl Author {
-    /// Returns a run of a peer as the author of its own lines.
+    /// Returns a run of a peer as the author of its own records.
     pub const fn new(peer: Uuid, run: u64) -> Self {
         Self { peer, run, user: None }
     }
 
-    /// Returns the author of the lines that a user says through this run. Returns `None` if the user is not one of this
-    /// peer: see [`user_id`](Self::user_id).
+    /// Returns the author of the records that a user says through this run. Returns `None` if the user is not one of
+    /// this peer: see [`user_id`](Self::user_id).
     pub fn speaking_for(self, user: Uuid) -> Option<Self> {
         let (number, _) = user.as_u64_pair();
         if user == self.peer {
@@ -45,7 +45,7 @@ impl Author {
             .into_uuid()
     }
 
-    /// Returns the id of the author of the line: the peer, or its user.
+    /// Returns the id of the author of the record: the peer, or its user.
     pub fn id(&self) -> Uuid {
         self.user.map_or(self.peer, |number| Self::user_id(self.peer, number))
     }
@@ -55,17 +55,17 @@ impl Author {
         self.user.is_some()
     }
 
-    /// Returns the id of the peer that sends the author's lines.
+    /// Returns the id of the peer that sends the author's records.
     pub(crate) fn peer(&self) -> Uuid {
         self.peer
     }
 
-    /// Returns true if both speak through the same run, so that their lines are of one session.
+    /// Returns true if both speak through the same run, so that their records are of one session.
     pub(crate) fn shares_run(&self, other: &Self) -> bool {
         (self.peer, self.run) == (other.peer, other.run)
     }
 
-    /// Returns the session of the lines that the run says to everybody.
+    /// Returns the session of the records that the run says to everybody.
     pub fn session(&self) -> Session {
         self.session_to(0)
     }
@@ -75,7 +75,7 @@ impl Author {
         self.session_to(1)
     }
 
-    /// Returns true if the author's lines may stand in a session. Lines of earlier versions of the protocol have no
+    /// Returns true if the author's records may stand in a session. Records of earlier versions of the protocol have no
     /// author here. Their sessions are UUIDs of other versions, and belong to nobody.
     pub(crate) fn may_speak_in(author: Option<Self>, session: Session) -> bool {
         author.map_or_else(|| session.uuid().get_version_num() != 8, |author| author.session() == session)
@@ -96,7 +96,7 @@ impl Author {
     }
 }
 
-/// Returns the first 16 bytes of a hash. The input fits one block, because each line of another peer is checked so.
+/// Returns the first 16 bytes of a hash. The input fits one block, because each record of another peer is checked so.
 fn name(domain: &[u8], peer: Uuid, number: u64, last: u8) -> [u64; 2] {
     let hash = sha256(&[domain, peer.as_bytes(), &number.to_be_bytes(), &[last]]);
     let part = |at: usize| hash[at..at + 8].iter().fold(0, |part, byte| part << 8 | u64::from(*byte));
@@ -125,9 +125,9 @@ mod tests {
         let dora = Author::user_id(alice, u64::MAX);
         assert_eq!((dora.get_version_num(), dora.get_variant()), (8, uuid::Variant::RFC4122));
         let run = Author::new(alice, 1);
-        let line = run.speaking_for(dora).unwrap();
-        assert_eq!((line.id(), line.session()), (dora, run.session()));
-        assert_eq!(line.speaking_for(alice), Some(run));
+        let record = run.speaking_for(dora).unwrap();
+        assert_eq!((record.id(), record.session()), (dora, run.session()));
+        assert_eq!(record.speaking_for(alice), Some(run));
         assert_eq!(Author::new(bob, 1).speaking_for(dora), None);
         assert_eq!(run.speaking_for(bob), None);
     }

@@ -1,4 +1,4 @@
-//! Lines in a row: one stamp and one buffer for all of them, on the wire and in memory.
+//! Records in a row: one stamp and one buffer for all of them, on the wire and in memory.
 
 use std::fmt;
 use std::ops::Range;
@@ -7,22 +7,22 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use crate::bodies::{Bodies, LENGTH_BYTES, push_body, split_body};
-use crate::{Author, Index, MessageId, Say, Session};
+use crate::{Author, Index, LogRecord, MessageId, Session};
 
-/// The most bytes of a batch with more than one line, so that it never delays an urgent message for long.
+/// The most bytes of a batch with more than one record, so that it never delays an urgent message for long.
 const MAX_BATCH_BYTES: usize = 64 * 1024;
 
-/// The most lines of a batch.
-const MAX_BATCH_LINES: u32 = 1024;
+/// The most records of a batch.
+const MAX_BATCH_RECORDS: u32 = 1024;
 
 /// The approximate memory that a batch takes besides its bodies and heads.
 const BATCH_OVERHEAD: usize = 200;
 
-/// Lines that an author said one after the other, with nothing new between them. There is at least one.
+/// Records that an author said one after the other, with nothing new between them. There is at least one.
 ///
-/// Only the first line has a stamp. Each other one has the next number, the next Lamport time and the same last place.
-/// It has no heads, because it follows only the line before it. So a batch can be cut between any two lines, and its
-/// parts share the bodies.
+/// Only the first record has a stamp. Each other one has the next number, the next Lamport time and the same last
+/// place. It has no heads, because it follows only the record before it. So a batch can be cut between any two records,
+/// and its parts share the bodies.
 #[derive(Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(try_from = "Unchecked")]
 pub struct Batch {
@@ -32,7 +32,7 @@ pub struct Batch {
     bodies: Bytes,
 }
 
-/// A line without its body.
+/// A record without its body.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct Stamp {
     pub(crate) id: MessageId,
@@ -42,8 +42,8 @@ pub(crate) struct Stamp {
     author: Option<Author>,
 }
 
-/// A line of a batch, without a copy of its body.
-pub(crate) struct BorrowedLine<'a> {
+/// A record of a batch, without a copy of its body.
+pub(crate) struct BorrowedRecord<'a> {
     pub(crate) id: MessageId,
     pub(crate) lamport: u64,
     pub(crate) after: Option<Index>,
@@ -52,8 +52,8 @@ pub(crate) struct BorrowedLine<'a> {
     pub(crate) author: Option<Author>,
 }
 
-impl<'a> From<&'a Say> for BorrowedLine<'a> {
-    fn from(Say { id, lamport, after, heads, body, author }: &'a Say) -> Self {
+impl<'a> From<&'a LogRecord> for BorrowedRecord<'a> {
+    fn from(LogRecord { id, lamport, after, heads, body, author }: &'a LogRecord) -> Self {
         Self { id: *id, lamport: *lamport, after: *after, heads, body, author: *author }
     }
 }
@@ -63,9 +63,9 @@ impl<'a> From<&'a Say> for BorrowedLine<'a> {
 pub(crate) struct AuthorCheck(Option<(Option<Author>, Session)>);
 
 impl AuthorCheck {
-    pub(crate) fn accept(&mut self, lines: &Batch) -> bool {
-        let claim = Some((lines.author(), lines.session()));
-        if self.0 != claim && lines.is_authentic() {
+    pub(crate) fn accept(&mut self, records: &Batch) -> bool {
+        let claim = Some((records.author(), records.session()));
+        if self.0 != claim && records.is_authentic() {
             self.0 = claim;
         }
         self.0 == claim
@@ -90,7 +90,7 @@ impl TryFrom<Unchecked> for Batch {
             rest = after;
             found += 1;
         }
-        if !rest.is_empty() || found != len || !(1..=MAX_BATCH_LINES).contains(&len) {
+        if !rest.is_empty() || found != len || !(1..=MAX_BATCH_RECORDS).contains(&len) {
             return Err("the lengths of the lines do not fit their bodies");
         }
         if len > 1 && bodies.len() > MAX_BATCH_BYTES {
@@ -103,26 +103,26 @@ impl TryFrom<Unchecked> for Batch {
     }
 }
 
-impl From<Say> for Batch {
-    fn from(say: Say) -> Self {
-        GrowingBatch::new(say).finish()
+impl From<LogRecord> for Batch {
+    fn from(record: LogRecord) -> Self {
+        GrowingBatch::new(record).finish()
     }
 }
 
 impl fmt::Debug for Batch {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_list().entries(self.lines()).finish()
+        f.debug_list().entries(self.records()).finish()
     }
 }
 
 impl Batch {
-    /// Gathers lines into as few batches as possible, in their order.
-    pub fn gather(lines: impl IntoIterator<Item = Say>) -> Vec<Self> {
+    /// Gathers records into as few batches as possible, in their order.
+    pub fn gather(records: impl IntoIterator<Item = LogRecord>) -> Vec<Self> {
         let mut batches = Vec::new();
         let mut growing: Option<GrowingBatch> = None;
-        for say in lines {
-            if !growing.as_mut().is_some_and(|growing| growing.push(&say)) {
-                batches.extend(growing.replace(GrowingBatch::new(say)).map(GrowingBatch::finish));
+        for record in records {
+            if !growing.as_mut().is_some_and(|growing| growing.push(&record)) {
+                batches.extend(growing.replace(GrowingBatch::new(record)).map(GrowingBatch::finish));
             }
         }
         batches.extend(growing.map(GrowingBatch::finish));
@@ -134,7 +134,7 @@ impl Batch {
         Unchecked { stamp, len, bodies }.try_into().ok()
     }
 
-    /// Returns the first line without its body.
+    /// Returns the first record without its body.
     pub(crate) fn stamp(&self) -> &Stamp {
         &self.stamp
     }
@@ -155,17 +155,17 @@ impl Batch {
         (1..=MAX_BATCH_BYTES).contains(&bytes).then(|| parts.concat().into())
     }
 
-    /// Returns the session of the lines.
+    /// Returns the session of the records.
     pub fn session(&self) -> Session {
         self.stamp.id.session
     }
 
-    /// Returns the numbers of the lines in their session. There is at least one.
+    /// Returns the numbers of the records in their session. There is at least one.
     pub fn numbers(&self) -> Range<u64> {
         self.stamp.numbers(self.len)
     }
 
-    /// Returns the number of lines, at least 1.
+    /// Returns the number of records, at least 1.
     pub fn count(&self) -> u64 {
         self.len.into()
     }
@@ -175,56 +175,56 @@ impl Batch {
         self.bodies.len()
     }
 
-    /// Returns the id of the last line.
+    /// Returns the id of the last record.
     pub(crate) fn last_id(&self) -> MessageId {
         self.stamp.nth(self.count() - 1).id
     }
 
-    /// Returns the author of the lines: see [`Say::author`].
+    /// Returns the author of the records: see [`LogRecord::author`].
     pub fn author(&self) -> Option<Author> {
         self.stamp.author
     }
 
-    /// Returns the Lamport times of the first line and of the last.
+    /// Returns the Lamport times of the first record and of the last.
     pub(crate) fn lamports(&self) -> (u64, u64) {
         (self.stamp.lamport, self.stamp.lamport.saturating_add(self.count() - 1))
     }
 
-    /// Returns the lines that the first one follows: see [`Say::heads`].
+    /// Returns the records that the first one follows: see [`LogRecord::heads`].
     pub(crate) fn heads(&self) -> &[MessageId] {
         &self.stamp.heads
     }
 
-    /// Returns true if the lines stand in a session of their author: see [`Say::is_authentic`].
+    /// Returns true if the records stand in a session of their author: see [`LogRecord::is_authentic`].
     pub(crate) fn is_authentic(&self) -> bool {
         Author::may_speak_in(self.stamp.author, self.session())
     }
 
-    /// Returns the lines, in the order said. Their bodies share one buffer.
-    pub fn lines(&self) -> impl Iterator<Item = Say> {
-        self.borrowed().map(|BorrowedLine { id, lamport, after, heads, body, author }| {
+    /// Returns the records, in the order said. Their bodies share one buffer.
+    pub fn records(&self) -> impl Iterator<Item = LogRecord> {
+        self.borrowed().map(|BorrowedRecord { id, lamport, after, heads, body, author }| {
             let heads = heads.to_vec();
             let body = self.bodies.slice_ref(body);
-            Say { id, lamport, after, heads, body, author }
+            LogRecord { id, lamport, after, heads, body, author }
         })
     }
 
-    /// Returns the lines without copies of their bodies.
-    pub(crate) fn borrowed(&self) -> impl Iterator<Item = BorrowedLine<'_>> {
+    /// Returns the records without copies of their bodies.
+    pub(crate) fn borrowed(&self) -> impl Iterator<Item = BorrowedRecord<'_>> {
         let Stamp { lamport, after, ref heads, author, .. } = self.stamp;
         self.ids().zip(self.bodies()).zip(0..).map(move |((id, body), nth)| {
             let heads = if nth == 0 { &heads[..] } else { &[] };
-            BorrowedLine { id, lamport: lamport.saturating_add(nth), after, heads, body, author }
+            BorrowedRecord { id, lamport: lamport.saturating_add(nth), after, heads, body, author }
         })
     }
 
-    /// Returns the ids of the lines, in the order said.
+    /// Returns the ids of the records, in the order said.
     pub fn ids(&self) -> impl Iterator<Item = MessageId> {
         let MessageId { session, number } = self.stamp.id;
         (0..self.count()).map(move |nth| MessageId { session, number: number.saturating_add(nth) })
     }
 
-    /// Returns the bodies of the lines, in the order said.
+    /// Returns the bodies of the records, in the order said.
     pub fn bodies(&self) -> impl Iterator<Item = &[u8]> {
         let mut rest = &self.bodies[..];
         std::iter::from_fn(move || {
@@ -234,14 +234,14 @@ impl Batch {
         })
     }
 
-    /// Returns the bodies of the lines without the lines.
+    /// Returns the bodies of the records without the records.
     pub fn into_bodies(self) -> Bodies {
         Bodies(self.bodies)
     }
 
-    /// Returns some of the lines, counted from 0, or `None` if there are none at these places.
-    pub(crate) fn slice(&self, lines: Range<u64>) -> Option<Self> {
-        let Range { start, end } = lines.start..lines.end.min(self.count());
+    /// Returns some of the records, counted from 0, or `None` if there are none at these places.
+    pub(crate) fn slice(&self, records: Range<u64>) -> Option<Self> {
+        let Range { start, end } = records.start..records.end.min(self.count());
         if start >= end {
             return None;
         }
@@ -256,30 +256,30 @@ impl Batch {
         Some(Self { stamp, len: (end - start) as u32, bodies })
     }
 
-    /// Returns the lines with these numbers, or `None` if there are none.
+    /// Returns the records with these numbers, or `None` if there are none.
     pub fn numbered(&self, numbers: Range<u64>) -> Option<Self> {
         let at = |number: u64| number.saturating_sub(self.stamp.id.number);
         self.slice(at(numbers.start)..at(numbers.end))
     }
 
-    /// Returns the approximate number of bytes that it takes to keep or send the lines.
+    /// Returns the approximate number of bytes that it takes to keep or send the records.
     pub(crate) fn weight(&self) -> usize {
         BATCH_OVERHEAD + size_of_val(self.heads()) + self.bodies.len()
     }
 }
 
 impl Stamp {
-    /// Returns true if this peer or one of its users wrote the line.
+    /// Returns true if this peer or one of its users wrote the record.
     pub(crate) fn is_from(&self, peer: impl Into<u128>) -> bool {
         self.author.is_some_and(|author| author.peer().as_u128() == peer.into())
     }
 
-    /// Returns the numbers of this line and the next ones, `len` in all.
+    /// Returns the numbers of this record and the next ones, `len` in all.
     pub(crate) fn numbers(&self, len: u32) -> Range<u64> {
         self.id.number..self.id.number.saturating_add(len.into())
     }
 
-    /// Returns the stamp of the line that comes `nth` after this one.
+    /// Returns the stamp of the record that comes `nth` after this one.
     fn nth(&self, nth: u64) -> Self {
         Self {
             id: MessageId { number: self.id.number.saturating_add(nth), ..self.id },
@@ -291,7 +291,7 @@ impl Stamp {
     }
 }
 
-/// A batch that takes more lines.
+/// A batch that takes more records.
 #[derive(Clone, Debug)]
 pub(crate) struct GrowingBatch {
     stamp: Stamp,
@@ -300,25 +300,26 @@ pub(crate) struct GrowingBatch {
 }
 
 impl GrowingBatch {
-    /// Begins a batch with a line of any length.
-    pub(crate) fn new(say: Say) -> Self {
-        let Say { id, lamport, after, heads, body, author } = say;
+    /// Begins a batch with a record of any length.
+    pub(crate) fn new(record: LogRecord) -> Self {
+        let LogRecord { id, lamport, after, heads, body, author } = record;
         let mut bodies = Vec::with_capacity(LENGTH_BYTES + body.len());
         push_body(&mut bodies, &body);
         Self { stamp: Stamp { id, lamport, after, heads, author }, len: 1, bodies }
     }
 
-    /// Adds a line if it continues the batch and there is room. Returns false otherwise.
-    fn push(&mut self, say: &Say) -> bool {
+    /// Adds a record if it continues the batch and there is room. Returns false otherwise.
+    fn push(&mut self, record: &LogRecord) -> bool {
         let next = self.stamp.nth(self.len.into());
-        let continues = say.heads.is_empty()
-            && (say.id, say.lamport, say.after, say.author) == (next.id, next.lamport, next.after, next.author);
-        continues && self.say(say.author, &say.body)
+        let continues = record.heads.is_empty()
+            && (record.id, record.lamport, record.after, record.author)
+                == (next.id, next.lamport, next.after, next.author);
+        continues && self.say(record.author, &record.body)
     }
 
-    /// Adds the next line. Returns false if it has another author or there is no room.
+    /// Adds the next record. Returns false if it has another author or there is no room.
     pub(crate) fn say(&mut self, author: Option<Author>, body: &[u8]) -> bool {
-        let has_room = self.len < MAX_BATCH_LINES && self.bytes() + LENGTH_BYTES + body.len() <= MAX_BATCH_BYTES;
+        let has_room = self.len < MAX_BATCH_RECORDS && self.bytes() + LENGTH_BYTES + body.len() <= MAX_BATCH_BYTES;
         let fits = author == self.stamp.author && has_room;
         if fits {
             push_body(&mut self.bodies, body);
@@ -327,12 +328,12 @@ impl GrowingBatch {
         fits
     }
 
-    /// Returns the id of the last line.
+    /// Returns the id of the last record.
     pub(crate) fn last_id(&self) -> MessageId {
         self.stamp.nth(u64::from(self.len) - 1).id
     }
 
-    /// Returns the number of lines.
+    /// Returns the number of records.
     pub(crate) fn count(&self) -> u64 {
         self.len.into()
     }
@@ -356,30 +357,30 @@ mod tests {
 
     use super::*;
 
-    fn line(number: u64, body: &'static str) -> Say {
+    fn record(number: u64, body: &'static str) -> LogRecord {
         let id = MessageId { session: Session::new(Uuid::from_u128(1)), number };
-        Say { id, lamport: number + 7, after: Index::new(3), heads: Vec::new(), body: body.into(), author: None }
+        LogRecord { id, lamport: number + 7, after: Index::new(3), heads: Vec::new(), body: body.into(), author: None }
     }
 
     #[test]
-    fn lines_in_a_row_are_one_batch_and_come_out_as_they_were() {
-        let first = Say { heads: vec![line(9, "").id], ..line(4, "one") };
-        let lines = [first, line(5, ""), line(6, "three")];
-        let batches = Batch::gather(lines.clone());
+    fn records_in_a_row_are_one_batch_and_come_out_as_they_were() {
+        let first = LogRecord { heads: vec![record(9, "").id], ..record(4, "one") };
+        let records = [first, record(5, ""), record(6, "three")];
+        let batches = Batch::gather(records.clone());
         assert_eq!(batches.len(), 1);
-        assert!(batches[0].lines().eq(lines));
+        assert!(batches[0].records().eq(records));
     }
 
     #[test]
-    fn a_line_that_does_not_follow_from_the_first_begins_another_batch() {
-        let (first, next) = (line(4, "one"), line(5, "two"));
+    fn a_record_that_does_not_follow_from_the_first_begins_another_batch() {
+        let (first, next) = (record(4, "one"), record(5, "two"));
         let others = [
-            line(4, "two"),
-            line(6, "two"),
-            Say { lamport: 40, ..next.clone() },
-            Say { after: None, ..next.clone() },
-            Say { heads: vec![next.id], ..next.clone() },
-            Say { author: Some(Author::new(Uuid::nil(), 1)), ..next.clone() },
+            record(4, "two"),
+            record(6, "two"),
+            LogRecord { lamport: 40, ..next.clone() },
+            LogRecord { after: None, ..next.clone() },
+            LogRecord { heads: vec![next.id], ..next.clone() },
+            LogRecord { author: Some(Author::new(Uuid::nil(), 1)), ..next.clone() },
         ];
         for other in others {
             assert_eq!(Batch::gather([first.clone(), other]).len(), 2);
@@ -389,16 +390,16 @@ mod tests {
 
     #[test]
     fn a_batch_has_bounds() {
-        let most = u64::from(MAX_BATCH_LINES);
-        assert_eq!(Batch::gather((0..most).map(|number| line(number, ""))).len(), 1);
-        assert_eq!(Batch::gather((0..=most).map(|number| line(number, ""))).len(), 2);
-        let long = |number| Say { body: vec![0; MAX_BATCH_BYTES / 2].into(), ..line(number, "") };
-        assert_eq!(Batch::gather([long(0), line(1, "short"), long(2)]).len(), 2);
+        let most = u64::from(MAX_BATCH_RECORDS);
+        assert_eq!(Batch::gather((0..most).map(|number| record(number, ""))).len(), 1);
+        assert_eq!(Batch::gather((0..=most).map(|number| record(number, ""))).len(), 2);
+        let long = |number| LogRecord { body: vec![0; MAX_BATCH_BYTES / 2].into(), ..record(number, "") };
+        assert_eq!(Batch::gather([long(0), record(1, "short"), long(2)]).len(), 2);
     }
 
     #[test]
     fn lengths_that_do_not_fit_the_bodies_are_refused() {
-        let whole = Batch::gather([line(0, "ab"), line(1, "")]).remove(0);
+        let whole = Batch::gather([record(0, "ab"), record(1, "")]).remove(0);
         let with = |len, bodies: &[u8]| {
             let bodies = Bytes::copy_from_slice(bodies);
             Batch::try_from(Unchecked { stamp: whole.stamp.clone(), len, bodies })
@@ -408,7 +409,7 @@ mod tests {
         for (len, bodies) in [(1, bodies), (3, bodies), (2, &bodies[..9]), (0, &[])] {
             assert!(with(len, bodies).is_err(), "{len} in {bodies:?}");
         }
-        assert!(with(MAX_BATCH_LINES + 1, &vec![0; 4 * (MAX_BATCH_LINES as usize + 1)]).is_err());
+        assert!(with(MAX_BATCH_RECORDS + 1, &vec![0; 4 * (MAX_BATCH_RECORDS as usize + 1)]).is_err());
     }
 
     #[test]
@@ -418,7 +419,7 @@ mod tests {
             bodies.iter().for_each(|length| push_body(&mut bytes, &vec![0; *length]));
             Batch::try_from(Unchecked { stamp: stamp.clone(), len, bodies: bytes.into() })
         };
-        let stamp = Batch::from(line(0, "")).stamp;
+        let stamp = Batch::from(record(0, "")).stamp;
         assert!(encoded(&stamp, &[MAX_BATCH_BYTES + 1]).is_ok(), "a line alone may be longer");
         assert!(encoded(&stamp, &[MAX_BATCH_BYTES, 1]).is_err());
         let last = |number, lamport| Stamp { id: MessageId { number, ..stamp.id }, lamport, ..stamp.clone() };
@@ -429,11 +430,11 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_part_of_a_batch_has_the_same_lines(count in 1..9_u64, start in 0..10_u64, len in 0..10_u64) {
-            let lines: Vec<Say> = (0..count).map(|number| line(number, ["", "b", "cd"][number as usize % 3])).collect();
-            let batch = Batch::gather(lines.clone()).remove(0);
-            let part: Vec<Say> = batch.slice(start..start + len).iter().flat_map(Batch::lines).collect();
-            let expected: Vec<Say> = lines.into_iter().skip(start as usize).take(len as usize).collect();
+        fn a_part_of_a_batch_has_the_same_records(count in 1..9_u64, start in 0..10_u64, len in 0..10_u64) {
+            let records: Vec<LogRecord> = (0..count).map(|number| record(number, ["", "b", "cd"][number as usize % 3])).collect();
+            let batch = Batch::gather(records.clone()).remove(0);
+            let part: Vec<LogRecord> = batch.slice(start..start + len).iter().flat_map(Batch::records).collect();
+            let expected: Vec<LogRecord> = records.into_iter().skip(start as usize).take(len as usize).collect();
             prop_assert_eq!(part, expected);
         }
     }

@@ -27,11 +27,11 @@ impl<P: Peer> Confirmation<'_, P> {
         let moved = self.withholding.follow(self.log, now);
         if moved == Some(Move::Left) {
             *self.early = Early::default();
-            self.pool.replace_lines(|lines| self.withholding.give_up(lines));
+            self.pool.replace_records(|records| self.withholding.give_up(records));
         }
         while let Some(mut event) = self.log.poll_event() {
             if let (LogEvent::Dropped(dropped), Some(Move::Left)) = (&mut event, moved) {
-                *dropped = dropped.iter().flat_map(|lines| self.withholding.give_up(lines)).collect();
+                *dropped = dropped.iter().flat_map(|records| self.withholding.give_up(records)).collect();
             }
             self.handle(event, now);
         }
@@ -46,16 +46,16 @@ impl<P: Peer> Confirmation<'_, P> {
         match &event {
             LogEvent::Decided { index, piece, applies } => return self.confirm(*index, piece.clone(), *applies, now),
             LogEvent::Undecided { index, entry } => {
-                if let Entry::Line(say) = &**entry {
-                    for lines in self.withholding.give_up(&say.clone().into()) {
-                        self.pool.take_back(lines, now);
+                if let Entry::Record(record) = &**entry {
+                    for records in self.withholding.give_up(&record.clone().into()) {
+                        self.pool.take_back(records, now);
                     }
-                    self.events.push_back(HistoryEvent::Unconfirmed { id: say.id, was: *index });
+                    self.events.push_back(HistoryEvent::Unconfirmed { id: record.id, was: *index });
                 }
             }
-            LogEvent::Dropped(lines) => {
+            LogEvent::Dropped(records) => {
                 let me = self.log.me();
-                lines.iter().for_each(|lines| self.pool.handle_message(me, Message::Lines(lines.clone()), now));
+                records.iter().for_each(|records| self.pool.handle_message(me, Message::Records(records.clone()), now));
             }
             LogEvent::Skipped { .. } => {
                 let rows: Vec<_> = self.log.applied().rows().collect();
@@ -74,7 +74,7 @@ impl<P: Peer> Confirmation<'_, P> {
         let mut later = Vec::new();
         match &piece {
             _ if !applies => {}
-            Piece::Lines(lines) => (unseen, later) = self.confirm_lines(lines, index, now),
+            Piece::Records(records) => (unseen, later) = self.confirm_records(records, index, now),
             Piece::Other(entry) => {
                 if let Entry::Skip { session, next } = **entry {
                     self.leave_out(session, next, now);
@@ -85,23 +85,23 @@ impl<P: Peer> Confirmation<'_, P> {
         self.events.extend(later.into_iter().map(HistoryEvent::Said));
     }
 
-    /// Confirms lines in the pool. Returns those of them that the pool has not shown before, and the events that come
+    /// Confirms records in the pool. Returns those of them that the pool has not shown before, and the events that come
     /// after them.
-    fn confirm_lines(&mut self, lines: &Batch, index: Index, now: Instant) -> (Option<Batch>, Vec<Event>) {
-        let session = lines.session();
-        let numbers = lines.numbers();
-        self.withholding.note_confirmed(lines);
+    fn confirm_records(&mut self, records: &Batch, index: Index, now: Instant) -> (Option<Batch>, Vec<Event>) {
+        let session = records.session();
+        let numbers = records.numbers();
+        self.withholding.note_confirmed(records);
         let alarm = LogEvent::Alarm(Alarm::Altered { index: index.number() });
-        self.events.extend((!self.pool.agrees(lines)).then_some(HistoryEvent::Log(alarm)));
-        // The lines that the pool has shown so far were said, not confirmed.
+        self.events.extend((!self.pool.agrees(records)).then_some(HistoryEvent::Log(alarm)));
+        // The records that the pool has shown so far were said, not confirmed.
         while let Some(event) = self.pool.poll_event() {
             self.events.push_back(HistoryEvent::Said(event));
         }
         let before = self.pool.delivered(session);
-        let last = Index::new(index.number() + lines.count() - 1).unwrap_or(index);
-        self.pool.confirm(lines, last, now);
-        let unseen = lines.numbered(before..self.pool.delivered(session));
-        // The pool may show other lines only because of these, such as their author's next. They come after them.
+        let last = Index::new(index.number() + records.count() - 1).unwrap_or(index);
+        self.pool.confirm(records, last, now);
+        let unseen = records.numbered(before..self.pool.delivered(session));
+        // The pool may show other records only because of these, such as their author's next. They come after them.
         let mut later = Vec::new();
         let mut is_shown = false;
         while let Some(event) = self.pool.poll_event() {
@@ -117,8 +117,8 @@ impl<P: Peer> Confirmation<'_, P> {
         (unseen, later)
     }
 
-    /// Skips the lines of a session below `to`, which get no place because no peer has them. If this peer has not shown
-    /// them, it never will.
+    /// Skips the records of a session below `to`, which get no place because no peer has them. If this peer has not
+    /// shown them, it never will.
     fn leave_out(&mut self, session: Session, to: u64, now: Instant) {
         self.note_fates(session, to, Fate::Skipped);
         let from = self.pool.awaited(session);
@@ -128,7 +128,7 @@ impl<P: Peer> Confirmation<'_, P> {
         }
     }
 
-    /// Counts all lines of a session below `to` as confirmed.
+    /// Counts all records of a session below `to` as confirmed.
     fn pass_over(&mut self, session: Session, to: u64, lamport: u64, now: Instant) {
         self.note_fates(session, to, Fate::Unknown);
         if let Some(from) = self.pool.confirmed_below(session, to, lamport, now) {
@@ -141,8 +141,8 @@ impl<P: Peer> Confirmation<'_, P> {
         if session != self.pool.session() {
             return;
         }
-        for lines in self.pool.kept(session, 0..to) {
-            for (id, body) in lines.ids().zip(lines.bodies()) {
+        for records in self.pool.kept(session, 0..to) {
+            for (id, body) in records.ids().zip(records.bodies()) {
                 // The leader may have had a placeholder from elsewhere, although this pool still has the write.
                 if is_withheld(body) || fate == Fate::Skipped && self.withholding.filter.is_write(body) {
                     self.withholding.note_fate(id, fate);

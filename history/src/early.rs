@@ -38,20 +38,20 @@ struct Waiting {
 
 impl Early {
     /// Keeps messages if the pool cannot take them yet.
-    pub(crate) fn offer<P: Peer>(&mut self, lines: &Batch, pool: &Pool<P>, now: Instant) {
-        let session = lines.session();
+    pub(crate) fn offer<P: Peer>(&mut self, records: &Batch, pool: &Pool<P>, now: Instant) {
+        let session = records.session();
         let has_room = self.sessions.len() < MAX_SESSIONS || self.sessions.contains_key(&session);
-        if lines.numbers().start <= pool.next(session) || !has_room || !pool.is_plausible(lines) {
+        if records.numbers().start <= pool.next(session) || !has_room || !pool.is_plausible(records) {
             return;
         }
         let waiting = Waiting { batches: VecDeque::new(), recap_at: Some(now + RECAP_DELAY), until: now + MAX_WAIT };
         let batches = &mut self.sessions.entry(session).or_insert(waiting).batches;
-        if batches.back().is_none_or(|last| last.numbers().end <= lines.numbers().start) {
-            self.weight += lines.weight();
-            batches.push_back(lines.clone());
-        } else if batches.front().is_some_and(|first| lines.numbers().end == first.numbers().start) {
-            self.weight += lines.weight();
-            batches.push_front(lines.clone());
+        if batches.back().is_none_or(|last| last.numbers().end <= records.numbers().start) {
+            self.weight += records.weight();
+            batches.push_back(records.clone());
+        } else if batches.front().is_some_and(|first| records.numbers().end == first.numbers().start) {
+            self.weight += records.weight();
+            batches.push_front(records.clone());
         }
         while self.weight > MAX_BYTES
             && let Some(oldest) = batches.pop_front()
@@ -87,7 +87,7 @@ impl Early {
                 }
                 self.weight -= first.weight();
                 if first.numbers().contains(&next) {
-                    pool.handle_message(me, Message::Lines(first), now);
+                    pool.handle_message(me, Message::Records(first), now);
                 }
             }
             false
@@ -98,7 +98,7 @@ impl Early {
     pub(crate) fn erase(&mut self, eraser: &dyn Eraser) {
         self.weight = 0;
         for Waiting { batches, .. } in self.sessions.values_mut() {
-            *batches = batches.iter().flat_map(|lines| lines.without_erased(eraser)).collect();
+            *batches = batches.iter().flat_map(|records| records.without_erased(eraser)).collect();
             self.weight += batches.iter().map(Batch::weight).sum::<usize>();
         }
     }
@@ -106,6 +106,6 @@ impl Early {
     /// Returns the waiting messages of a session with these numbers.
     pub(crate) fn kept(&self, session: Session, numbers: Range<u64>) -> impl Iterator<Item = Batch> {
         let batches = self.sessions.get(&session).into_iter().flat_map(|waiting| &waiting.batches);
-        batches.filter_map(move |lines| lines.numbered(numbers.clone()))
+        batches.filter_map(move |records| records.numbered(numbers.clone()))
     }
 }

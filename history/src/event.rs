@@ -7,7 +7,7 @@ use crate::{Batch, Index, MessageId};
 /// An event for the application.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum HistoryEvent<P> {
-    /// An event of the pool: lines to show, or lines that this peer missed.
+    /// An event of the pool: records to show, or records that this peer missed.
     Said(Event),
     /// Entries have their places in the log now: see [`LogEvent::Decided`].
     Decided {
@@ -17,23 +17,23 @@ pub enum HistoryEvent<P> {
         piece: Piece<P>,
         /// True if the entries count.
         applies: bool,
-        /// The lines that arrived with their places, if there are any. No [`Said`](Self::Said) event brought them
+        /// The records that arrived with their places, if there are any. No [`Said`](Self::Said) event brought them
         /// before, so the application has to show them now.
         unseen: Option<Batch>,
     },
-    /// A line lost its place, because this peer gave up its history for another. The line waits for a new place.
+    /// A record lost its place, because this peer gave up its history for another. The record waits for a new place.
     Unconfirmed {
-        /// The line's id.
+        /// The record's id.
         id: MessageId,
         /// The place that it had.
         was: Index,
     },
-    /// A peer sent a line that is not of its author's session. This peer ignores the line.
+    /// A peer sent a record that is not of its author's session. This peer ignores the record.
     Forged(P),
     /// Any other event of the log.
     Log(LogEvent<P>),
     /// This peer's log is established. The application first puts its notes into the log, then calls
-    /// [`History::lead`](crate::History::lead). The leader proposes the waiting lines after that. Only with
+    /// [`History::lead`](crate::History::lead). The leader proposes the waiting records after that. Only with
     /// [`LogConfig::has_state`](crate::LogConfig::has_state).
     Leads,
 }

@@ -1,9 +1,9 @@
-//! The running hash of the log, and the tombstone with which an [erased](crate::erasure) line keeps its part in it.
+//! The running hash of the log, and the tombstone with which an [erased](crate::erasure) record keeps its part in it.
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use crate::batch::BorrowedLine;
+use crate::batch::BorrowedRecord;
 use crate::{Index, MessageId, sha256};
 
 /// The start of a tombstone. No other body begins with this byte, except that of a placeholder.
@@ -15,11 +15,11 @@ const MARK: &[u8] = b"\x7ferased";
 pub struct RunningHash([u8; 32]);
 
 impl RunningHash {
-    /// Returns the digest after a line. `buffer` only spares each line an allocation.
-    pub(crate) fn then_line(self, line: &BorrowedLine<'_>, buffer: &mut Vec<u8>) -> Self {
-        match Tombstone::read(line.body) {
+    /// Returns the digest after a record. `buffer` only spares each record an allocation.
+    pub(crate) fn then_record(self, record: &BorrowedRecord<'_>, buffer: &mut Vec<u8>) -> Self {
+        match Tombstone::read(record.body) {
             Some(tombstone) if tombstone.before == self => tombstone.after,
-            _ => self.then_bytes(buffer, |bytes| feed_line(line, bytes)),
+            _ => self.then_bytes(buffer, |bytes| feed_record(record, bytes)),
         }
     }
 
@@ -37,7 +37,7 @@ impl RunningHash {
     }
 }
 
-/// The body of an erased line.
+/// The body of an erased record.
 pub(crate) struct Tombstone<'a> {
     pub(crate) before: RunningHash,
     pub(crate) after: RunningHash,
@@ -57,7 +57,7 @@ impl<'a> Tombstone<'a> {
     }
 }
 
-/// Returns true for the body of an erased line.
+/// Returns true for the body of an erased record.
 pub fn is_tombstone(body: &[u8]) -> bool {
     Tombstone::read(body).is_some()
 }
@@ -71,21 +71,21 @@ pub fn readable(body: &[u8]) -> &[u8] {
     }
 }
 
-/// Adds the stable bytes of a line to `out`: a kind, then each field in order. Numbers are big-endian, and a length
+/// Adds the stable bytes of a record to `out`: a kind, then each field in order. Numbers are big-endian, and a length
 /// precedes each field of variable size.
-pub(crate) fn feed_line(line: &BorrowedLine<'_>, out: &mut Vec<u8>) {
+pub(crate) fn feed_record(record: &BorrowedRecord<'_>, out: &mut Vec<u8>) {
     let feed_id = |id: &MessageId, out: &mut Vec<u8>| {
         out.extend_from_slice(id.session.uuid().as_bytes());
         out.extend_from_slice(&id.number.to_be_bytes());
     };
     out.push(0);
-    feed_id(&line.id, out);
-    out.extend_from_slice(&line.lamport.to_be_bytes());
-    out.extend_from_slice(&line.after.map_or(0, Index::number).to_be_bytes());
-    out.extend_from_slice(&(line.heads.len() as u64).to_be_bytes());
-    line.heads.iter().for_each(|head| feed_id(head, out));
-    out.extend_from_slice(&(line.body.len() as u64).to_be_bytes());
-    out.extend_from_slice(line.body);
-    // Lines of earlier versions end here, and keep their hashes.
-    line.author.iter().for_each(|author| author.feed(out));
+    feed_id(&record.id, out);
+    out.extend_from_slice(&record.lamport.to_be_bytes());
+    out.extend_from_slice(&record.after.map_or(0, Index::number).to_be_bytes());
+    out.extend_from_slice(&(record.heads.len() as u64).to_be_bytes());
+    record.heads.iter().for_each(|head| feed_id(head, out));
+    out.extend_from_slice(&(record.body.len() as u64).to_be_bytes());
+    out.extend_from_slice(record.body);
+    // Records of earlier versions end here, and keep their hashes.
+    record.author.iter().for_each(|author| author.feed(out));
 }

@@ -1,4 +1,4 @@
-//! The way of a line from said to confirmed: a pool and a log, joined.
+//! The way of a record from said to confirmed: a pool and a log, joined.
 
 mod erasure;
 
@@ -8,7 +8,7 @@ use std::time::Instant;
 use bytes::Bytes;
 
 use crate::batch::{AuthorCheck, GrowingBatch};
-use crate::compact::{CompactLesson, Inbox, Naming, Received};
+use crate::compact::{CompactCatchUpBatch, Inbox, Naming, Received};
 use crate::confirmation::Confirmation;
 use crate::early::Early;
 use crate::event::HistoryEvent;
@@ -21,14 +21,15 @@ use crate::pulls;
 use crate::queue::Queue;
 use crate::stranded::Stranded;
 use crate::withholding::Withholding;
-use crate::{Author, Batch, CompactAccept, DiskState, Holes, Index, LogTransmit, MessageId, Offer, Say, Session};
+use crate::{Author, Batch, CompactAccept, DiskState, Holes, Index, LogRecord, LogTransmit, MessageId, Offer, Session};
 
-/// One member's history. It shows each line as soon as a peer has said it, and then confirms all lines in one order.
+/// One member's history. It shows each record as soon as a peer has said it, and then confirms all records in one
+/// order.
 ///
-/// The leader's pool is the request queue. Lines reach the leader as they reach every peer. The leader proposes the
-/// lines that its pool has shown, in the order of (Lamport time, session). Lines of one batch stay together. A pool
-/// shows a line after the lines that it follows, or after five seconds, so the log gets it in that order too. Confirmed
-/// lines leave the pool.
+/// The leader's pool is the request queue. Records reach the leader as they reach every peer. The leader proposes the
+/// records that its pool has shown, in the order of (Lamport time, session). Records of one batch stay together. A pool
+/// shows a record after the records that it follows, or after five seconds, so the log gets it in that order too.
+/// Confirmed records leave the pool.
 ///
 /// The application drives it as it drives [`Log`] and [`Pool`]. Each has its own messages, so there are two kinds to
 /// send. A third kind, [`FlowMessage`], is optional and helps members on thin links to catch up.
@@ -37,9 +38,9 @@ pub struct History<P> {
     pool: Pool<P>,
     log: Log<P>,
     queue: Queue,
-    /// The lines said here since the last poll.
+    /// The records said here since the last poll.
     saying: Option<GrowingBatch>,
-    /// The time of the last line said here, until the log knows of it.
+    /// The time of the last record said here, until the log knows of it.
     said: Option<Instant>,
     naming: Naming<P>,
     inbox: Inbox<P>,
@@ -72,9 +73,9 @@ impl<P: Peer> History<P> {
         now: Instant,
     ) -> Self {
         let mut history = Self::with(Log::restore(me, config, durable, now), session, limits, seed, now);
-        // The group may have confirmed these lines, though this disk does not say so yet. If this member gives up its
+        // The group may have confirmed these records, though this disk does not say so yet. If this member gives up its
         // log for another, the pool offers them there. In this log they leave the pool when the log decides them again.
-        let waiting = Batch::gather(history.log.undecided_lines().flat_map(Batch::lines));
+        let waiting = Batch::gather(history.log.undecided_records().flat_map(Batch::records));
         history.take_up(waiting, now);
         history
     }
@@ -102,66 +103,68 @@ impl<P: Peer> History<P> {
 
     /// Founds a group's log, for a member that found no group to [`join`](Self::join). Does nothing if a log exists.
     pub fn begin(&mut self, now: Instant) {
-        if self.log.regime().is_none() {
+        if self.log.history_id().is_none() {
             self.log.begin(now);
             self.pump(now);
         }
     }
 
-    /// Takes up lines that the application kept across a restart and does not know to be confirmed.
-    pub fn resume(&mut self, lines: Vec<Say>, now: Instant) {
-        let batches = Batch::gather(lines);
+    /// Takes up records that the application kept across a restart and does not know to be confirmed.
+    pub fn resume(&mut self, records: Vec<LogRecord>, now: Instant) {
+        let batches = Batch::gather(records);
         self.take_up(batches.clone(), now);
         self.stranded = Stranded::among(batches, &self.pool);
     }
 
     fn take_up(&mut self, batches: Vec<Batch>, now: Instant) {
         let me = self.log.me();
-        for lines in batches {
-            self.pool.handle_message(me, Message::Lines(lines), now);
+        for records in batches {
+            self.pool.handle_message(me, Message::Records(records), now);
         }
         self.pump(now);
     }
 
-    /// Starts from the state of another member's pool. Lines confirmed there count as seen here.
+    /// Starts from the state of another member's pool. Records confirmed there count as seen here.
     pub fn adopt(&mut self, baseline: Baseline, now: Instant) {
         self.pool.adopt(baseline, now);
         self.pump(now);
     }
 
-    /// Limits the lines that are offered again after losing their places to those with such bodies.
+    /// Limits the records that are offered again after losing their places to those with such bodies.
     pub fn repeat_only(&mut self, is_repeatable: fn(&[u8]) -> bool) {
         self.withholding.filter = WriteFilter(is_repeatable);
     }
 
-    /// Returns true if this line is offered again after losing its place.
-    pub fn repeats(&self, line: &Say) -> bool {
-        (self.withholding.filter.0)(&line.body)
+    /// Returns true if this record is offered again after losing its place.
+    pub fn repeats(&self, record: &LogRecord) -> bool {
+        (self.withholding.filter.0)(&record.body)
     }
 
-    /// Offers lines again that this peer knew as confirmed, but that its log lacks. The last lines come first.
-    pub fn take_back(&mut self, mut lines: Vec<Say>, now: Instant) {
-        lines.retain(|line| self.repeats(line));
-        if lines.is_empty() {
+    /// Offers records again that this peer knew as confirmed, but that its log lacks. The last records come first.
+    pub fn take_back(&mut self, mut records: Vec<LogRecord>, now: Instant) {
+        records.retain(|record| self.repeats(record));
+        if records.is_empty() {
             return;
         }
         if let Some(eraser) = self.log.eraser() {
-            lines.iter_mut().for_each(|line| line.erase(eraser));
+            records.iter_mut().for_each(|record| record.erase(eraser));
         }
-        let lost = |say: &&Say| say.id.number >= self.log.applied().next(say.id.session);
-        lines.iter().filter(lost).for_each(|say| self.pool.take_back(say.clone().into(), now));
+        let lost = |record: &&LogRecord| record.id.number >= self.log.applied().next(record.id.session);
+        records.iter().filter(lost).for_each(|record| self.pool.take_back(record.clone().into(), now));
         // The pool has not passed over the others yet. It expected them from a member that may be gone.
-        self.take_up(Batch::gather(lines.into_iter().rev()), now);
+        self.take_up(Batch::gather(records.into_iter().rev()), now);
     }
 
-    /// Says a line in its author's session. Fails if the line is too long, or the backlog of unconfirmed lines is full.
+    /// Says a record in its author's session. Fails if the record is too long, or the backlog of unconfirmed records is
+    /// full.
     ///
-    /// Lines said one after the other travel together: the next poll sends and proposes all of them.
+    /// Records said one after the other travel together: the next poll sends and proposes all of them.
     pub fn say(&mut self, author: Option<Author>, body: Bytes, now: Instant) -> Result<MessageId, SayError> {
         self.say_at(author, body, 0, now)
     }
 
-    /// Does the same for an author with a wall clock. Lines that do not know of each other are then ordered by their times.
+    /// Does the same for an author with a wall clock. Records that do not know of each other are then ordered by their
+    /// times.
     pub fn say_at(
         &mut self,
         author: Option<Author>,
@@ -169,14 +172,14 @@ impl<P: Peer> History<P> {
         unix_millis: u64,
         now: Instant,
     ) -> Result<MessageId, SayError> {
-        let (lines, bytes) = self.room();
-        if body.len() <= MAX_BODY_BYTES && (lines == 0 || bytes == 0) {
+        let (records, bytes) = self.room();
+        if body.len() <= MAX_BODY_BYTES && (records == 0 || bytes == 0) {
             return Err(SayError::BacklogFull(body));
         }
         if !self.saying.as_mut().is_some_and(|saying| saying.say(author, &body)) {
             self.end_batch(now);
-            // The log would take a line at or below its floor for one that it has applied and forgotten. A clock that was
-            // ahead can have raised that floor beyond the present.
+            // The log would take a record at or below its floor for one that it has applied and forgotten. A clock that
+            // was ahead can have raised that floor beyond the present.
             let earliest = lamport_at(unix_millis).max(self.log.applied().floor().saturating_add(1));
             self.saying = Some(self.pool.begin(author, body, earliest)?);
         }
@@ -184,7 +187,8 @@ impl<P: Peer> History<P> {
         Ok(self.saying.as_ref().expect("a batch has just taken the line").last_id())
     }
 
-    /// Returns the number of lines that this peer can say before the log confirms one of its lines, and their bytes.
+    /// Returns the number of records that this peer can say before the log confirms one of its records, and their
+    /// bytes.
     pub fn room(&self) -> (u64, usize) {
         self.after_open_batch(self.pool.room())
     }
@@ -199,9 +203,9 @@ impl<P: Peer> History<P> {
         self.pool.handle_quorum(is_held);
     }
 
-    fn after_open_batch(&self, (lines, bytes): (u64, usize)) -> (u64, usize) {
+    fn after_open_batch(&self, (records, bytes): (u64, usize)) -> (u64, usize) {
         let (said, said_bytes) = self.saying.as_ref().map_or((0, 0), |saying| (saying.count(), saying.bytes()));
-        (lines.saturating_sub(said), bytes.saturating_sub(said_bytes))
+        (records.saturating_sub(said), bytes.saturating_sub(said_bytes))
     }
 
     /// Appends a [note](crate::Entry::Note) to the log. Returns false if this peer does not lead or the log has no
@@ -217,7 +221,7 @@ impl<P: Peer> History<P> {
         self.log.keep_state(index, state)
     }
 
-    /// Starts to propose lines. The application calls this after its notes, as [`HistoryEvent::Leads`] asks.
+    /// Starts to propose records. The application calls this after its notes, as [`HistoryEvent::Leads`] asks.
     pub fn lead(&mut self, now: Instant) {
         self.queue.go_on();
         self.pump(now);
@@ -268,8 +272,8 @@ impl<P: Peer> History<P> {
         self.pump(now);
     }
 
-    /// Keeps a leader from skipping lines that a reachable disk holds: any while a salvage runs (`None`), and afterwards
-    /// those that follow its holes.
+    /// Keeps a leader from skipping records that a reachable disk holds: any while a salvage runs (`None`), and
+    /// afterwards those that follow its holes.
     pub fn limit_skips(&mut self, holes: Option<Holes>) {
         self.queue.limit_skips(holes);
     }
@@ -294,23 +298,25 @@ impl<P: Peer> History<P> {
 
     /// Handles a message from another pool.
     pub fn handle_pool_message(&mut self, from: P, mut message: Message, now: Instant) {
-        if let Message::Lines(lines) = &message
-            && let Some(erased) = self.erased(lines)
+        if let Message::Records(records) = &message
+            && let Some(erased) = self.erased(records)
         {
-            return erased.into_iter().for_each(|lines| self.handle_pool_message(from, Message::Lines(lines), now));
+            return erased
+                .into_iter()
+                .for_each(|records| self.handle_pool_message(from, Message::Records(records), now));
         }
-        if matches!(&message, Message::Lines(lines) if !self.authors.accept(lines)) {
+        if matches!(&message, Message::Records(records) if !self.authors.accept(records)) {
             return self.events.push_back(HistoryEvent::Forged(from));
         }
-        if matches!(&message, Message::Lines(lines) if !self.withholding.admits(from, lines, &self.log)) {
+        if matches!(&message, Message::Records(records) if !self.withholding.admits(from, records, &self.log)) {
             return;
         }
         pulls::recall(&message, &mut self.pool, &self.log, now);
         let is_elsewhere = self.log.is_elsewhere(from);
         match &mut message {
-            Message::Lines(lines) => {
-                self.flow.note_received(from, lines);
-                self.early.offer(lines, &self.pool, now);
+            Message::Records(records) => {
+                self.flow.note_received(from, records);
+                self.early.offer(records, &self.pool, now);
             }
             Message::Pull { wants } => {
                 wants.retain(|want| pulls::serves(from, want, &self.pool, &self.log, &self.flow, now));
@@ -321,9 +327,10 @@ impl<P: Peer> History<P> {
             }
             Message::Digest { .. } | Message::Rest { .. } => {}
         }
-        // A leader has every confirmed line of its history. If it lacks a confirmed line, the sender confirmed that
-        // line in a history that it has left.
-        // The same holds for lines that the leader has passed over, and only its answer to a pull tells that they are lost.
+        // A leader has every confirmed record of its history. If it lacks a confirmed record, the sender confirmed that
+        // record in a history that it has left.
+        // The same holds for records that the leader has passed over, and only its answer to a pull tells that they are
+        // lost.
         let is_leader = self.log.accepted().is_some_and(|ballot| ballot.peer == from && self.log.follows(ballot));
         if is_elsewhere || self.queue.leads() || is_leader {
             self.pool.handle_message_from_elsewhere(from, message, now);
@@ -343,12 +350,12 @@ impl<P: Peer> History<P> {
 
     fn pass_to_log(&mut self, from: P, message: LogMessage<P>, now: Instant) {
         match message {
-            // A follower that had all entries of this leader has lost some, perhaps for want of lines.
+            // A follower that had all entries of this leader has lost some, perhaps for want of records.
             LogMessage::Ask { ballot, accepted, .. } if accepted == Some(ballot) && self.log.follows(ballot) => {
                 self.naming.handle_loss(from, now);
             }
             LogMessage::Fetch { .. } => self.naming.handle_fetch(from, self.log.decided(), now),
-            LogMessage::Beat(Beat { regime: Some(history), decided, .. }) => {
+            LogMessage::Beat(Beat { history_id: Some(history), decided, .. }) => {
                 self.flow.handle_message(from, FlowMessage::Progress { history, decided }, &mut self.log, now);
             }
             _ => {}
@@ -363,15 +370,15 @@ impl<P: Peer> History<P> {
         }
     }
 
-    /// Handles a message from another log that names lines instead of having them.
+    /// Handles a message from another log that names records instead of having them.
     pub fn handle_compact(&mut self, from: P, accept: CompactAccept<P>, now: Instant) {
         self.inbox.push_compact(from, accept, now);
         self.pump(now);
     }
 
     /// Does the same for decided entries.
-    pub fn handle_lesson(&mut self, from: P, lesson: CompactLesson<P>, now: Instant) {
-        self.inbox.push_lesson(from, lesson, now);
+    pub fn handle_catch_up_batch(&mut self, from: P, catch_up_batch: CompactCatchUpBatch<P>, now: Instant) {
+        self.inbox.push_catch_up_batch(from, catch_up_batch, now);
         self.pump(now);
     }
 
@@ -465,16 +472,20 @@ impl<P: Peer> History<P> {
         self.flow.is_behind()
     }
 
-    /// Removes from a transmit the receivers that most likely have its lines, and returns them with a message that
-    /// names those lines by their running hashes.
+    /// Removes from a transmit the receivers that most likely have its records, and returns them with a message that
+    /// names those records by their running hashes.
     pub fn split_accept(&mut self, transmit: &mut LogTransmit<P>, now: Instant) -> Option<(Vec<P>, CompactAccept<P>)> {
         self.naming.split(transmit, &mut self.log, now)
     }
 
     /// Does the same for a leader's news of decided entries.
-    pub fn split_lesson(&mut self, transmit: &mut LogTransmit<P>, now: Instant) -> Option<(Vec<P>, CompactLesson<P>)> {
+    pub fn split_catch_up_batch(
+        &mut self,
+        transmit: &mut LogTransmit<P>,
+        now: Instant,
+    ) -> Option<(Vec<P>, CompactCatchUpBatch<P>)> {
         self.log.established()?;
-        self.naming.split_lesson(transmit, &mut self.log, now)
+        self.naming.split_catch_up_batch(transmit, &mut self.log, now)
     }
 
     /// Returns the next message of the log.
@@ -494,7 +505,7 @@ impl<P: Peer> History<P> {
         self.pool.poll_timeout().into_iter().chain(self.log.poll_timeout()).chain(self.inbox.deadline(&self.log)).min()
     }
 
-    /// Returns the pool: the lines that were said and are not confirmed.
+    /// Returns the pool: the records that were said and are not confirmed.
     pub fn pool(&self) -> &Pool<P> {
         &self.pool
     }
@@ -524,22 +535,22 @@ impl<P: Peer> History<P> {
         }
     }
 
-    /// Passes the lines said here to the log.
+    /// Passes the records said here to the log.
     fn pump_said(&mut self) {
         if let Some(now) = self.said {
             self.pump(now);
         }
     }
 
-    /// Passes the lines said here to the pool.
+    /// Passes the records said here to the pool.
     fn end_batch(&mut self, now: Instant) {
         if let Some(saying) = self.saying.take() {
             // A client may repeat a message after it has been retracted.
-            self.erase_unconfirmed(saying.finish()).for_each(|lines| self.pool.say_all(lines, now));
+            self.erase_unconfirmed(saying.finish()).for_each(|records| self.pool.say_all(records, now));
         }
     }
 
-    /// Passes the log's decisions to the pool, and the pool's lines to the log.
+    /// Passes the log's decisions to the pool, and the pool's records to the log.
     fn pump(&mut self, now: Instant) {
         self.said = None;
         self.end_batch(now);

@@ -1,4 +1,4 @@
-//! Identifiers: sessions, messages, places in the log, regimes and ballots.
+//! Identifiers: sessions, messages, places in the log, histories and ballots.
 
 use std::cmp::{Ordering, Reverse};
 use std::fmt;
@@ -47,14 +47,14 @@ impl fmt::Display for Session {
     }
 }
 
-/// The permanent id of a line: the session that said it and its number there.
+/// The permanent id of a record: the session that said it and its number there.
 ///
 /// Its text is `<uuid>:<number>`. Ids are ordered by session, then by number. This is not the order of display.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct MessageId {
     /// The author's session.
     pub session: Session,
-    /// The position of the line in its session: 0, 1, 2, …
+    /// The position of the record in its session: 0, 1, 2, …
     pub number: u64,
 }
 
@@ -117,23 +117,23 @@ impl fmt::Display for Index {
 
 /// The name of one history. A founder begins number 0, and each takeover begins a greater number.
 ///
-/// Two logs of one regime never differ at a place that both have decided. Logs of different regimes may differ. They
+/// Two logs of one history never differ at a place that both have decided. Logs of different histories may differ. They
 /// fork where a takeover left the earlier history, or share nothing if two founders began them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct Regime<P> {
+pub struct HistoryId<P> {
     /// 0 for a founded history. A takeover takes a number above all that it has heard of.
     pub number: u64,
     /// The peer that founded the group or took it over.
     pub by: Reverse<P>,
 }
 
-impl<P> Regime<P> {
-    /// Returns the regime that `founder` begins.
+impl<P> HistoryId<P> {
+    /// Returns the history that `founder` begins.
     pub const fn founded(founder: P) -> Self {
         Self { number: 0, by: Reverse(founder) }
     }
 
-    /// Returns the regime that `by` begins when it takes over.
+    /// Returns the history that `by` begins when it takes over.
     pub fn taken_over(&self, by: P) -> Self {
         Self { number: self.number.saturating_add(1), by: Reverse(by) }
     }
@@ -142,11 +142,11 @@ impl<P> Regime<P> {
 /// One attempt of one leader to settle a log. A greater ballot supersedes a lesser one, and no two leaders share one.
 ///
 /// Ballots order all attempts in all histories. The entries of a leader's log tell its history; the ballot does not. A
-/// leader may lead an old history under a ballot that begins with the regime of a failed takeover.
+/// leader may lead an old history under a ballot that begins with the history of a failed takeover.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Ballot<P> {
-    /// The high part: the greatest regime that the leader had heard of. A takeover begins the history of this name.
-    pub regime: Regime<P>,
+    /// The high part: the greatest history that the leader had heard of. A takeover begins the history of this name.
+    pub history_id: HistoryId<P>,
     /// A number above every round that the leader had seen with this high part.
     pub round: u64,
     /// The leader.
@@ -155,9 +155,9 @@ pub struct Ballot<P> {
 
 impl<P: PartialEq> Ballot<P> {
     /// Returns the next ballot of `peer` with this high part, above the greatest one that it has seen.
-    pub(crate) fn above(seen: Option<Self>, regime: Regime<P>, peer: P) -> Self {
-        let round = seen.filter(|seen| seen.regime == regime).map_or(0, |seen| seen.round);
-        Self { regime, round: round.saturating_add(1), peer }
+    pub(crate) fn above(seen: Option<Self>, history_id: HistoryId<P>, peer: P) -> Self {
+        let round = seen.filter(|seen| seen.history_id == history_id).map_or(0, |seen| seen.round);
+        Self { history_id, round: round.saturating_add(1), peer }
     }
 }
 

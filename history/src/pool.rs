@@ -1,11 +1,12 @@
-//! The pool of lines that were said and are not confirmed. It spreads them at once, keeps them for late peers, and
-//! shows each line once.
+//! The pool of records that were said and are not confirmed. It spreads them at once, keeps them for late peers, and
+//! shows each record once.
 //!
-//! Each module is a small table of its own or a part of [`Pool`]. `stream` holds the lines of one session, and
-//! `streams` all sessions. `frontier` knows the lines that a new line follows, and `causal` the lines that wait for one
-//! they follow. `fetches` notes the peers asked for missing lines, and `missing` the lines that no peer has. `gaps`
-//! notes the lines missing below the kept ones. `exchange` makes pools equal, `delivery` shows and drops lines, and
-//! `confirm` removes confirmed lines. `capacity` applies the limits, and `clock` ties Lamport times to the wall clock.
+//! Each module is a small table of its own or a part of [`Pool`]. `stream` holds the records of one session, and
+//! `streams` all sessions. `frontier` knows the records that a new record follows, and `causal` the records that wait
+//! for one they follow. `fetches` notes the peers asked for missing records, and `missing` the records that no peer
+//! has. `gaps` notes the records missing below the kept ones. `exchange` makes pools equal, `delivery` shows and drops
+//! records, and `confirm` removes confirmed records. `capacity` applies the limits, and `clock` ties Lamport times to
+//! the wall clock.
 
 mod capacity;
 mod causal;
@@ -42,37 +43,37 @@ use streams::Streams;
 use crate::batch::GrowingBatch;
 use crate::{Author, Batch, MessageId, Session};
 
-use crate::Say;
+use crate::LogRecord;
 pub(crate) use clock::lamport_at;
 pub(crate) use gaps::Lost;
 pub use limits::{Limits, MAX_BODY_BYTES, MAX_HEADS};
 pub use message::{Baseline, Message, Range, Want};
 pub use output::{Counts, Event, SayError, To, Transmit};
 
-/// One peer's pool of unconfirmed lines, its own and those of all other peers.
+/// One peer's pool of unconfirmed records, its own and those of all other peers.
 ///
 /// # Driving it
 ///
 /// The application reports reachable peers ([`handle_reachable`](Self::handle_reachable)), messages
-/// ([`handle_message`](Self::handle_message)), lines said here ([`say`](Self::say)) and passed deadlines
+/// ([`handle_message`](Self::handle_message)), records said here ([`say`](Self::say)) and passed deadlines
 /// ([`handle_timeout`](Self::handle_timeout)). After each call it takes everything from
 /// [`poll_transmit`](Self::poll_transmit) and [`poll_event`](Self::poll_event), and sleeps until
 /// [`poll_timeout`](Self::poll_timeout). So the queues stay bounded. One call adds at most one answer of 256 KiB, and
-/// one digest for each peer. It also adds a pull for each session given up, and the lines that one line releases.
+/// one digest for each peer. It also adds a pull for each session given up, and the records that one record releases.
 ///
-/// # Lines kept
+/// # Records kept
 ///
-/// The pool keeps a gapless range of lines of each session, within [`Limits`], until the log confirms them. At a limit
-/// it takes no more.
+/// The pool keeps a gapless range of records of each session, within [`Limits`], until the log confirms them. At a
+/// limit it takes no more.
 ///
 /// After the pool forgets a session, only the `floor` remains: the greatest last Lamport time of all forgotten
-/// sessions. A line of an unknown session at or below the floor counts as had, because the pool may have shown it. So
-/// the pool never shows a line twice. In return it never shows some old lines at all.
+/// sessions. A record of an unknown session at or below the floor counts as had, because the pool may have shown it. So
+/// the pool never shows a record twice. In return it never shows some old records at all.
 ///
 /// # Untrusted input
 ///
 /// Messages may have any content. The pool ignores and [counts](Self::counts) everything that no honest pool sends.
-/// Nothing panics, overflows, or takes more than linear time in the size of the message. (One exception: a line of an
+/// Nothing panics, overflows, or takes more than linear time in the size of the message. (One exception: a record of an
 /// unknown session, while the table is full, costs a scan of the whole table.)
 #[derive(Clone, Debug)]
 pub struct Pool<P> {
@@ -95,7 +96,7 @@ pub struct Pool<P> {
     from_elsewhere: bool,
     /// The last confirmed place seen.
     after: Option<crate::Index>,
-    /// The sessions whose lines the pool has shown since the log last asked, some more than once.
+    /// The sessions whose records the pool has shown since the log last asked, some more than once.
     touched: Vec<Session>,
     counts: Counts,
     transmits: VecDeque<Transmit<P>>,
@@ -103,7 +104,7 @@ pub struct Pool<P> {
 }
 
 impl<P: Copy + Ord + Debug> Pool<P> {
-    /// Creates an empty pool that says its lines as `session`.
+    /// Creates an empty pool that says its records as `session`.
     ///
     /// `seed` decides which peers it exchanges digests with, and when within each second. Each peer needs a different
     /// one.
@@ -135,21 +136,21 @@ impl<P: Copy + Ord + Debug> Pool<P> {
         }
     }
 
-    /// Says a line. The pool shows it here at once and sends it to every reachable peer. Later peers pull it.
+    /// Says a record. The pool shows it here at once and sends it to every reachable peer. Later peers pull it.
     ///
-    /// Fails if the body is too long, or if the backlog of unconfirmed lines is full.
+    /// Fails if the body is too long, or if the backlog of unconfirmed records is full.
     pub fn say(&mut self, author: Option<Author>, body: Bytes, now: Instant) -> Result<MessageId, SayError> {
-        let (lines, bytes) = self.room();
-        if body.len() <= MAX_BODY_BYTES && (lines == 0 || bytes == 0) {
+        let (records, bytes) = self.room();
+        if body.len() <= MAX_BODY_BYTES && (records == 0 || bytes == 0) {
             return Err(SayError::BacklogFull(body));
         }
-        let lines = self.begin(author, body, 0)?.finish();
-        let id = lines.last_id();
-        self.say_all(lines, now);
+        let records = self.begin(author, body, 0)?.finish();
+        let id = records.last_id();
+        self.say_all(records, now);
         Ok(id)
     }
 
-    /// Begins a batch of own lines, if there is room for one. [`say_all`](Self::say_all) says them.
+    /// Begins a batch of own records, if there is room for one. [`say_all`](Self::say_all) says them.
     ///
     /// Their Lamport times begin at `earliest`, or later if that is needed to follow all that this pool has heard of.
     pub(crate) fn begin(&self, author: Option<Author>, body: Bytes, earliest: u64) -> Result<GrowingBatch, SayError> {
@@ -159,22 +160,22 @@ impl<P: Copy + Ord + Debug> Pool<P> {
         let id = MessageId { session: self.session, number: self.streams.next(self.session) };
         let lamport = earliest.max(self.lamport.saturating_add(1));
         let heads = self.frontier.heads(self.session);
-        Ok(GrowingBatch::new(Say { id, lamport, after: self.after, heads, body, author }))
+        Ok(GrowingBatch::new(LogRecord { id, lamport, after: self.after, heads, body, author }))
     }
 
-    /// Shows own lines here, and sends them to every reachable peer.
-    pub(crate) fn say_all(&mut self, lines: Batch, now: Instant) {
-        self.lamport = self.lamport.max(lines.lamports().1);
+    /// Shows own records here, and sends them to every reachable peer.
+    pub(crate) fn say_all(&mut self, records: Batch, now: Instant) {
+        self.lamport = self.lamport.max(records.lamports().1);
         if !self.reachable.is_empty() {
-            self.send_lines(To::All, lines.clone());
+            self.send_records(To::All, records.clone());
         }
-        self.keep(Kept { lines, came: now }, now);
+        self.keep(Kept { records, came: now }, now);
     }
 
-    /// Starts from the state of another pool. The lines confirmed there count as had: this pool neither pulls nor shows
-    /// them.
+    /// Starts from the state of another pool. The records confirmed there count as had: this pool neither pulls nor
+    /// shows them.
     ///
-    /// This is for a newcomer, before it hears of any line. If the table has no room, the pool forgets sessions as
+    /// This is for a newcomer, before it hears of any record. If the table has no room, the pool forgets sessions as
     /// always. It also forgets those that the other pool has forgotten.
     pub fn adopt(&mut self, baseline: Baseline, now: Instant) {
         for range in self.within_table(&baseline.ranges) {
@@ -205,7 +206,7 @@ impl<P: Copy + Ord + Debug> Pool<P> {
         self.send_digest(peer, true);
     }
 
-    /// Notes that a peer is unreachable. Looks elsewhere for the lines that this pool was pulling from it.
+    /// Notes that a peer is unreachable. Looks elsewhere for the records that this pool was pulling from it.
     pub fn handle_unreachable(&mut self, peer: P, _now: Instant) {
         self.reachable.remove(&peer);
         self.missing.forget_peer(peer);
@@ -217,18 +218,18 @@ impl<P: Copy + Ord + Debug> Pool<P> {
 
     /// Handles a message from `from`.
     ///
-    /// The pool takes lines from any peer. It ignores the other
+    /// The pool takes records from any peer. It ignores the other
     /// messages of unreachable peers: it could not answer them, and exchanges digests with these peers once they are
     /// reachable.
     pub fn handle_message(&mut self, from: P, message: Message, now: Instant) {
-        if let Message::Lines(batch) = message {
-            return self.handle_lines(from, &batch, now);
+        if let Message::Records(batch) = message {
+            return self.handle_records(from, &batch, now);
         }
         if !self.reachable.contains(&from) {
             return;
         }
         match message {
-            Message::Lines(_) => {}
+            Message::Records(_) => {}
             Message::Digest { ranges, reply } => {
                 self.compare(from, &ranges, now);
                 self.fill_gaps(from, &ranges, now);
@@ -251,7 +252,7 @@ impl<P: Copy + Ord + Debug> Pool<P> {
             self.next_exchange = now + EXCHANGE_INTERVAL;
             let silent = self.fetches.expire(now);
             self.exchange();
-            // Perhaps no other peer has the lines that it did not send. A random choice would take about as many
+            // Perhaps no other peer has the records that it did not send. A random choice would take about as many
             // seconds as there are peers to ask it again.
             if let Some(peer) = silent {
                 self.send_digest(peer, true);
@@ -279,12 +280,12 @@ impl<P: Copy + Ord + Debug> Pool<P> {
         exchange.into_iter().chain(self.causal.deadline()).chain(self.missing.deadline()).min()
     }
 
-    /// Returns the session under which this pool says its lines.
+    /// Returns the session under which this pool says its records.
     pub fn session(&self) -> Session {
         self.session
     }
 
-    /// Returns the state that a newcomer can [`adopt`](Self::adopt): the confirmed lines.
+    /// Returns the state that a newcomer can [`adopt`](Self::adopt): the confirmed records.
     pub fn baseline(&self) -> Baseline {
         let ranges = self.streams.iter().map(|(session, stream)| match stream.first() {
             Some(first) => {
@@ -295,25 +296,25 @@ impl<P: Copy + Ord + Debug> Pool<P> {
         Baseline { ranges: ranges.collect(), floor: self.streams.floor() }
     }
 
-    /// Returns the lines that the pool keeps and has shown, ordered by (Lamport time, session). Pools that keep the
-    /// same lines return the same order.
+    /// Returns the records that the pool keeps and has shown, ordered by (Lamport time, session). Pools that keep the
+    /// same records return the same order.
     ///
-    /// An author's lines are in the order said, and each line comes after all that its author had seen. A late line may
-    /// belong before one that the pool has [shown](Event::Delivered) earlier.
-    pub fn lines(&self) -> impl Iterator<Item = Say> {
+    /// An author's records are in the order said, and each record comes after all that its author had seen. A late
+    /// record may belong before one that the pool has [shown](Event::Delivered) earlier.
+    pub fn records(&self) -> impl Iterator<Item = LogRecord> {
         let shown = self.streams.iter().flat_map(|(_, stream)| stream.numbered(0..stream.delivered()));
-        let mut lines: Vec<Say> = shown.flat_map(|lines| lines.lines().collect::<Vec<_>>()).collect();
-        lines.sort_by_key(|say| (say.lamport, say.id.session));
-        lines.into_iter()
+        let mut records: Vec<LogRecord> = shown.flat_map(|records| records.records().collect::<Vec<_>>()).collect();
+        records.sort_by_key(|record| (record.lamport, record.id.session));
+        records.into_iter()
     }
 
-    /// Returns one of those lines.
-    pub fn line(&self, id: MessageId) -> Option<Say> {
+    /// Returns one of those records.
+    pub fn record(&self, id: MessageId) -> Option<LogRecord> {
         let stream = self.streams.get(id.session).filter(|stream| id.number < stream.delivered())?;
-        stream.numbered(id.number..id.number + 1).next()?.lines().find(|say| say.id == id)
+        stream.numbered(id.number..id.number + 1).next()?.records().find(|record| record.id == id)
     }
 
-    /// Returns the weight of the kept lines in bytes. [`Limits::total_bytes`] bounds it.
+    /// Returns the weight of the kept records in bytes. [`Limits::total_bytes`] bounds it.
     pub fn weight(&self) -> usize {
         self.streams.weight()
     }
@@ -323,7 +324,7 @@ impl<P: Copy + Ord + Debug> Pool<P> {
         self.streams.len()
     }
 
-    /// Returns the counts of ignored and lost lines.
+    /// Returns the counts of ignored and lost records.
     pub fn counts(&self) -> &Counts {
         &self.counts
     }

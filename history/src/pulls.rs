@@ -22,12 +22,13 @@ const MAX_RECALLED: usize = 64;
 /// Sends the confirmed messages just before one that the peer has. The newest go first, so each adjoins what it has.
 pub(crate) fn send_recap<P: Peer>(to: P, before: MessageId, pool: &mut Pool<P>, log: &Log<P>) {
     let numbers = before.number.saturating_sub(RECAP_MESSAGES)..before.number;
-    let of_session = log.lines().rev().map(|(_, lines)| lines).filter(|lines| lines.session() == before.session);
-    let recent = of_session.take_while(|lines| numbers.start < lines.numbers().end);
+    let of_session =
+        log.records().rev().map(|(_, records)| records).filter(|records| records.session() == before.session);
+    let recent = of_session.take_while(|records| numbers.start < records.numbers().end);
     let mut weight = 0;
-    for lines in recent.filter_map(|lines| lines.numbered(numbers.clone())) {
-        weight += lines.weight();
-        pool.send_lines(To::One(to), lines);
+    for records in recent.filter_map(|records| records.numbered(numbers.clone())) {
+        weight += records.weight();
+        pool.send_records(To::One(to), records);
         if weight >= RECAP_BYTES {
             break;
         }
@@ -39,7 +40,7 @@ pub(crate) fn send_recap<P: Peer>(to: P, before: MessageId, pool: &mut Pool<P>, 
 pub(crate) fn start_over<P: Peer>(peer: P, pool: &mut Pool<P>, log: &Log<P>, filter: WriteFilter) {
     pool.forget_pulls(peer);
     pool.meet(peer);
-    let has_writes = pool.kept(pool.session(), 0..u64::MAX).any(|lines| filter.has_writes(&lines));
+    let has_writes = pool.kept(pool.session(), 0..u64::MAX).any(|records| filter.has_writes(&records));
     if has_writes && log.leader() == Some(peer) {
         pool.repeat_own(peer);
     }
@@ -48,11 +49,11 @@ pub(crate) fn start_over<P: Peer>(peer: P, pool: &mut Pool<P>, log: &Log<P>, fil
 /// Returns true if a request is for a backlog in the pool.
 fn is_backlog<P: Peer>(want: &Want, pool: &Pool<P>) -> bool {
     let mut kept = pool.kept(want.session, want.from..u64::MAX);
-    kept.try_fold(BACKLOG_BYTES, |room, lines| room.checked_sub(lines.weight())).is_none()
+    kept.try_fold(BACKLOG_BYTES, |room, records| room.checked_sub(records.weight())).is_none()
 }
 
-/// Answers pulls for lines that have left the pool. A peer of this history gets them with the log. A peer of
-/// another history needs them from here, or it could not show the lines that follow. The answer reports lost lines
+/// Answers pulls for records that have left the pool. A peer of this history gets them with the log. A peer of
+/// another history needs them from here, or it could not show the records that follow. The answer reports lost records
 /// as lost.
 pub(crate) fn answer_from_log<P: Peer>(from: P, wants: &mut [Want], pool: &mut Pool<P>, log: &Log<P>) {
     let is_elsewhere = log.may_be_elsewhere(from);
@@ -67,10 +68,10 @@ pub(crate) fn answer_from_log<P: Peer>(from: P, wants: &mut [Want], pool: &mut P
     if wanted.is_empty() {
         return;
     }
-    // A peer of this history gets the lines with the log, so the answer has none of them.
-    let lines = is_elsewhere.then(|| log.lines()).into_iter().flatten().map(|(_, lines)| lines);
-    let Answer { lines, rest, next } = Answer::new(lines, wanted);
-    lines.into_iter().for_each(|lines| pool.send_lines(To::One(from), lines));
+    // A peer of this history gets the records with the log, so the answer has none of them.
+    let records = is_elsewhere.then(|| log.records()).into_iter().flatten().map(|(_, records)| records);
+    let Answer { records, rest, next } = Answer::new(records, wanted);
+    records.into_iter().for_each(|records| pool.send_records(To::One(from), records));
     pool.send_rest(from, &rest);
     for want in wants {
         if let Some(next) = next.get(&want.session) {
@@ -99,11 +100,11 @@ pub(crate) fn serves<P: Peer>(
     !(withholds_backlog && is_backlog(want, pool))
 }
 
-/// Reminds the pool of sessions that it has forgotten and the log still knows, if there are more lines of them. It
-/// would wait for their first lines, which have left all pools.
+/// Reminds the pool of sessions that it has forgotten and the log still knows, if there are more records of them. It
+/// would wait for their first records, which have left all pools.
 pub(crate) fn recall<P: Peer>(message: &Message, pool: &mut Pool<P>, log: &Log<P>, now: Instant) {
     let (said, ranges) = match message {
-        Message::Lines(lines) => (Some(lines.session()), &[][..]),
+        Message::Records(records) => (Some(records.session()), &[][..]),
         Message::Digest { ranges, .. } | Message::Rest { ranges } => (None, &ranges[..]),
         Message::Pull { .. } => return,
     };
@@ -115,7 +116,7 @@ pub(crate) fn recall<P: Peer>(message: &Message, pool: &mut Pool<P>, log: &Log<P
     }
 }
 
-/// Looks in a peer's ranges for lines that the log needs next. This pool passed over them, because no peer had
+/// Looks in a peer's ranges for records that the log needs next. This pool passed over them, because no peer had
 /// them.
 pub(crate) fn look_for_passed_over<P: Peer>(ranges: &[Range], pool: &mut Pool<P>, log: &Log<P>, now: Instant) {
     for range in pool.within_table(ranges) {

@@ -1,4 +1,4 @@
-//! The leader's queue: the lines of its pool that the log gets next.
+//! The leader's queue: the records of its pool that the log gets next.
 
 use std::collections::BTreeSet;
 use std::time::Instant;
@@ -7,17 +7,17 @@ use crate::log::{Log, MAX_MESSAGE_ENTRIES, Peer};
 use crate::pool::{Lost, Pool};
 use crate::{Batch, Holes, Offer, Session, is_withheld};
 
-/// The lines that the leader may propose. Other peers have none.
+/// The records that the leader may propose. Other peers have none.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Queue {
-    /// The next line of each session: its Lamport time and its session.
+    /// The next record of each session: its Lamport time and its session.
     ready: BTreeSet<(u64, Session)>,
     leads: bool,
-    /// True while the first lines of this lead wait for the application's notes.
+    /// True while the first records of this lead wait for the application's notes.
     waits: bool,
-    /// True while a reachable disk may still offer lines, so that none may be skipped.
+    /// True while a reachable disk may still offer records, so that none may be skipped.
     awaits_disks: bool,
-    /// The numbers at which skips must end, because a disk holds the lines from there on.
+    /// The numbers at which skips must end, because a disk holds the records from there on.
     holes: Holes,
 }
 
@@ -43,15 +43,15 @@ impl Queue {
             return;
         }
         let (session, is_taken) = match offer {
-            Offer::Lines(lines) => {
-                let needed = lines.numbered(log.next_proposed(lines.session())..u64::MAX);
-                (lines.session(), needed.is_some_and(|lines| pool.is_plausible(&lines) && log.propose(lines)))
+            Offer::Records(records) => {
+                let needed = records.numbered(log.next_proposed(records.session())..u64::MAX);
+                (records.session(), needed.is_some_and(|records| pool.is_plausible(&records) && log.propose(records)))
             }
             Offer::Withheld(session, numbers) => {
                 let next = log.next_proposed(session);
-                let kept = pool.oldest(session).map(|lines| lines.numbers().start);
+                let kept = pool.oldest(session).map(|records| records.numbers().start);
                 let end = kept.filter(|kept| next < *kept).map_or(numbers.end, |kept| kept.min(numbers.end));
-                let is_needed = numbers.contains(&next) && pool.delivered_lines(session, next).is_none();
+                let is_needed = numbers.contains(&next) && pool.delivered_records(session, next).is_none();
                 (session, is_needed && end - next <= MAX_MESSAGE_ENTRIES as u64 && log.skip(session, end))
             }
         };
@@ -60,8 +60,8 @@ impl Queue {
         }
     }
 
-    /// Proposes the lines that the leader's pool has shown, the earliest first. Returns true if a lead has begun, and
-    /// the lines wait for the application's notes.
+    /// Proposes the records that the leader's pool has shown, the earliest first. Returns true if a lead has begun, and
+    /// the records wait for the application's notes.
     pub(crate) fn propose<P: Peer>(&mut self, pool: &mut Pool<P>, log: &mut Log<P>, now: Instant) -> bool {
         let leads = log.established().is_some();
         let begins = leads && !self.leads;
@@ -75,7 +75,7 @@ impl Queue {
         }
         if begins {
             pool.forget_delivered();
-            for session in pool.with_lines() {
+            for session in pool.with_records() {
                 self.make_ready(session, pool, log, now);
             }
             self.waits = log.has_state();
@@ -93,15 +93,15 @@ impl Queue {
     fn propose_ready<P: Peer>(&mut self, pool: &mut Pool<P>, log: &mut Log<P>, now: Instant) {
         while let Some((lamport, session)) = self.ready.first().copied() {
             let next = log.next_proposed(session);
-            let lines = pool.delivered_lines(session, next).filter(|lines| lines.lamports().0 == lamport);
-            if lines.is_some_and(|lines| !propose_first(lines, log)) {
-                // Without room the line waits. An expired line would block the queue for ever, so it leaves.
+            let records = pool.delivered_records(session, next).filter(|records| records.lamports().0 == lamport);
+            if records.is_some_and(|records| !propose_first(records, log)) {
+                // Without room the record waits. An expired record would block the queue for ever, so it leaves.
                 if log.is_full() {
                     return;
                 }
                 self.ready.pop_first();
-                // An earlier leader may have put this line into the log. This one does not repeat it, but proposes the
-                // next.
+                // An earlier leader may have put this record into the log. This one does not repeat it, but proposes
+                // the next.
                 if log.next_proposed(session) > next {
                     self.make_ready(session, pool, log, now);
                 }
@@ -112,19 +112,19 @@ impl Queue {
         }
     }
 
-    /// Makes a session's next line that is not in the log ready to propose, if the pool has shown it. If the pool has
-    /// passed over that line, asks the other peers for it.
+    /// Makes a session's next record that is not in the log ready to propose, if the pool has shown it. If the pool has
+    /// passed over that record, asks the other peers for it.
     fn make_ready<P: Peer>(&mut self, session: Session, pool: &mut Pool<P>, log: &Log<P>, now: Instant) {
         let next = log.next_proposed(session);
-        if let Some(lines) = pool.delivered_lines(session, next) {
-            self.ready.insert((lines.lamports().0, session));
+        if let Some(records) = pool.delivered_records(session, next) {
+            self.ready.insert((records.lamports().0, session));
         } else if pool.oldest(session).is_some_and(|oldest| log.is_early(oldest)) {
             pool.want_below(session, next, now);
         }
     }
 
-    /// Skips lines that were confirmed in a history given up since, and that no peer has kept. Otherwise their authors'
-    /// later lines would wait for ever.
+    /// Skips records that were confirmed in a history given up since, and that no peer has kept. Otherwise their
+    /// authors' later records would wait for ever.
     fn skip_what_nobody_has<P: Peer>(&mut self, pool: &mut Pool<P>, log: &mut Log<P>, now: Instant) {
         if log.meets_others() || self.awaits_disks {
             return;
@@ -136,13 +136,13 @@ impl Queue {
             let proposed = log.next_proposed(session);
             let held = self.holes.get(&session).copied();
             match next.into_iter().chain(held).min() {
-                // A disk is about to offer the line.
+                // A disk is about to offer the record.
                 _ if held.is_some_and(|held| held <= number) => pool.close_gap(session),
-                // The leader proposes the lines before the lost one first.
+                // The leader proposes the records before the lost one first.
                 Some(_) if proposed < number => return self.make_ready(session, pool, log, now),
                 Some(next) if proposed < next && !log.skip(session, next) => return,
                 Some(next) => pool.pass_gap(session, next, now),
-                // No later line waits for the lost one.
+                // No later record waits for the lost one.
                 None => pool.close_gap(session),
             }
             self.make_ready(session, pool, log, now);
@@ -150,12 +150,12 @@ impl Queue {
     }
 }
 
-/// Proposes the lines before the first placeholder, or skips the placeholders with which they begin.
-fn propose_first<P: Peer>(lines: Batch, log: &mut Log<P>) -> bool {
-    let Some(first) = lines.bodies().position(is_withheld) else { return log.propose(lines) };
-    if let Some(before) = lines.slice(0..first as u64) {
+/// Proposes the records before the first placeholder, or skips the placeholders with which they begin.
+fn propose_first<P: Peer>(records: Batch, log: &mut Log<P>) -> bool {
+    let Some(first) = records.bodies().position(is_withheld) else { return log.propose(records) };
+    if let Some(before) = records.slice(0..first as u64) {
         return log.propose(before);
     }
-    let withheld = lines.bodies().take_while(|body| is_withheld(body)).count();
-    log.skip(lines.session(), lines.numbers().start + withheld as u64)
+    let withheld = records.bodies().take_while(|body| is_withheld(body)).count();
+    log.skip(records.session(), records.numbers().start + withheld as u64)
 }

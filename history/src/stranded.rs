@@ -17,8 +17,8 @@ impl Stranded {
     /// Keeps the messages that the pool cannot take yet. Those of a session come in order.
     pub(crate) fn among<P: Peer>(batches: Vec<Batch>, pool: &Pool<P>) -> Self {
         let mut stranded = Self::default();
-        for lines in batches.into_iter().filter(|lines| pool.next(lines.session()) < lines.numbers().start) {
-            stranded.0.entry(lines.session()).or_default().push_back(lines);
+        for records in batches.into_iter().filter(|records| pool.next(records.session()) < records.numbers().start) {
+            stranded.0.entry(records.session()).or_default().push_back(records);
         }
         stranded
     }
@@ -26,7 +26,7 @@ impl Stranded {
     /// Erases the waiting messages.
     pub(crate) fn erase(&mut self, eraser: &dyn Eraser) {
         for batches in self.0.values_mut() {
-            *batches = batches.iter().flat_map(|lines| lines.without_erased(eraser)).collect();
+            *batches = batches.iter().flat_map(|records| records.without_erased(eraser)).collect();
         }
     }
 
@@ -36,8 +36,8 @@ impl Stranded {
         self.0.retain(|session, batches| {
             while batches.front().is_some_and(|first| first.numbers().start <= pool.next(*session)) {
                 let new = batches.pop_front().and_then(|first| first.numbered(pool.next(*session)..u64::MAX));
-                if let Some(chat) = new.filter(|lines| !filter.has_writes(lines)) {
-                    pool.handle_message(me, Message::Lines(chat), now);
+                if let Some(chat) = new.filter(|records| !filter.has_writes(records)) {
+                    pool.handle_message(me, Message::Records(chat), now);
                 }
             }
             !batches.is_empty()

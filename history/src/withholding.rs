@@ -16,7 +16,7 @@ use std::time::{Duration, Instant};
 use tracing::warn;
 
 use crate::placeholder::WriteFilter;
-use crate::{Batch, Log, MessageId, Peer, Regime};
+use crate::{Batch, HistoryId, Log, MessageId, Peer};
 
 /// How long after a change of history the withheld writes are counted. By then the log shows which it has inherited.
 const COUNT_AFTER: Duration = Duration::from_secs(2);
@@ -49,7 +49,7 @@ pub enum Fate {
 pub struct Withholding<P> {
     pub(crate) filter: WriteFilter,
     /// `None` until a blank member has reached its leader's history. It passes through that history's ancestors.
-    home: Option<Regime<P>>,
+    home: Option<HistoryId<P>>,
     changes: u64,
     /// The writes that were given up and are not counted yet.
     given_up: BTreeSet<MessageId>,
@@ -71,7 +71,7 @@ impl<P: Peer> Withholding<P> {
     pub(crate) fn new(log: &Log<P>) -> Self {
         Self {
             filter: WriteFilter(|_| true),
-            home: log.regime(),
+            home: log.history_id(),
             changes: 0,
             given_up: BTreeSet::new(),
             count_at: None,
@@ -82,11 +82,11 @@ impl<P: Peer> Withholding<P> {
 
     /// Follows the log into its present history. Call it before handling the log's events.
     pub(crate) fn follow(&mut self, log: &Log<P>, now: Instant) -> Option<Move> {
-        let is_with = |leader| leader == log.me() || history_of(leader, log) == log.regime();
-        if self.home == log.regime() || self.home.is_none() && !log.leader().is_some_and(is_with) {
+        let is_with = |leader| leader == log.me() || history_of(leader, log) == log.history_id();
+        if self.home == log.history_id() || self.home.is_none() && !log.leader().is_some_and(is_with) {
             return None;
         }
-        let former = std::mem::replace(&mut self.home, log.regime());
+        let former = std::mem::replace(&mut self.home, log.history_id());
         log.fixed_voters()?;
         if former.is_none() {
             return Some(Move::Arrived);
@@ -96,18 +96,18 @@ impl<P: Peer> Withholding<P> {
         Some(Move::Left)
     }
 
-    /// Returns lines of the history that was left, with placeholders for their writes.
-    pub(crate) fn give_up(&mut self, lines: &Batch) -> Vec<Batch> {
-        let writes = lines.ids().zip(lines.bodies()).filter(|(_, body)| self.filter.is_write(body));
+    /// Returns records of the history that was left, with placeholders for their writes.
+    pub(crate) fn give_up(&mut self, records: &Batch) -> Vec<Batch> {
+        let writes = records.ids().zip(records.bodies()).filter(|(_, body)| self.filter.is_write(body));
         if self.count_at.is_some() {
             self.given_up.extend(writes.map(|(id, _)| id));
         }
-        self.filter.withhold(lines)
+        self.filter.withhold(records)
     }
 
-    pub(crate) fn note_confirmed(&mut self, lines: &Batch) {
+    pub(crate) fn note_confirmed(&mut self, records: &Batch) {
         if !self.given_up.is_empty() {
-            lines.ids().for_each(|id| _ = self.given_up.remove(&id));
+            records.ids().for_each(|id| _ = self.given_up.remove(&id));
         }
     }
 
@@ -139,12 +139,12 @@ impl<P: Peer> Withholding<P> {
         }
     }
 
-    /// Returns true if the pool may take these lines from a peer.
-    pub(crate) fn admits(&self, from: P, lines: &Batch, log: &Log<P>) -> bool {
+    /// Returns true if the pool may take these records from a peer.
+    pub(crate) fn admits(&self, from: P, records: &Batch, log: &Log<P>) -> bool {
         if log.diverged().any(|peer| peer == from) {
-            return lines.bodies().all(self.filter.0);
+            return records.bodies().all(self.filter.0);
         }
-        !self.filter.has_writes(lines) || self.sharing(from, log) == Sharing::Writes
+        !self.filter.has_writes(records) || self.sharing(from, log) == Sharing::Writes
     }
 
     /// Returns the filter that tells the writes.
@@ -168,6 +168,6 @@ impl<P: Peer> Withholding<P> {
     }
 }
 
-fn history_of<P: Peer>(peer: P, log: &Log<P>) -> Option<Regime<P>> {
-    log.standing_of(peer)?.regime()
+fn history_of<P: Peer>(peer: P, log: &Log<P>) -> Option<HistoryId<P>> {
+    log.log_status_of(peer)?.history_id()
 }

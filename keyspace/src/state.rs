@@ -4,7 +4,7 @@ use std::io::{self, Read, Write};
 use std::sync::Arc;
 use std::time::Duration;
 
-use history::Regime;
+use history::HistoryId;
 use overlay::PeerId;
 use serde::Serialize;
 use uuid::Uuid;
@@ -274,8 +274,9 @@ impl Keyspace {
     /// Returns the token of a lock that is granted at this index. The history comes first, because a takeover may reuse
     /// indexes.
     fn token(&self, index: u64) -> Fence {
-        let regime = self.watcher.map_or(Regime::founded(PeerId::new(Uuid::max())), |watcher| watcher.regime);
-        Fence { regime, round: index, peer: PeerId::new(Uuid::nil()) }
+        let history_id =
+            self.watcher.map_or(HistoryId::founded(PeerId::new(Uuid::max())), |watcher| watcher.history_id);
+        Fence { history_id, round: index, peer: PeerId::new(Uuid::nil()) }
     }
 }
 

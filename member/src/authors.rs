@@ -27,7 +27,8 @@ impl AuthorSearch {
         }
         let searched = std::mem::replace(&mut self.searched, log.decided());
         let mut has_new_name = false;
-        for (_, batch) in log.lines().rev().take_while(|(first, batch)| first.number() + batch.count() > searched + 1) {
+        for (_, batch) in log.records().rev().take_while(|(first, batch)| first.number() + batch.count() > searched + 1)
+        {
             let Some(author) = batch.author() else { continue };
             let id = PeerId::new(author.id());
             if !chat.directory().is_absent_person(id) {

@@ -7,14 +7,14 @@ use group::{Group, Now};
 use crate::backfill::Backfill;
 
 #[derive(Clone, Debug)]
-pub(crate) struct CatchUp {
+pub(crate) struct ReadBarrier {
     barrier: u64,
     /// The index of that barrier, once it has passed.
     index: Option<u64>,
     pub(crate) deadline: Instant,
 }
 
-impl CatchUp {
+impl ReadBarrier {
     pub(crate) fn begin(limit: Duration, group: &mut Group, now: Now) -> Self {
         Self { barrier: group.request_barrier(now), index: None, deadline: now.instant + limit }
     }

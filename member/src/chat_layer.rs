@@ -4,8 +4,10 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Instant;
 
-use chat::{Action, Annotation, Chat, Person, Role, RoomList, SecretTag, TAG_CHAT, TAG_LATER_FACTS, Update, Verdict};
-use group::extension::Extension;
+use chat::{
+    Action, Annotation, Chat, Person, Role, RoomList, SecretTag, TAG_CHAT, TAG_EXTENDED_FACTS, Update, Verdict,
+};
+use group::layer::LayerInput;
 use group::{Direct, Event, Group, LeftReason, Name, News, Now, Private, Via};
 use history::MessageId;
 use overlay::{Incarnation, PeerId};
@@ -81,30 +83,32 @@ impl ChatLayer {
         }
     }
 
-    pub(crate) fn handle_extension(&mut self, extension: Extension, outbox: &mut Outbox, now: Now) {
+    pub(crate) fn handle_input(&mut self, input: LayerInput, outbox: &mut Outbox, now: Now) {
         let Now { instant: now, wall } = now;
-        match extension {
-            Extension::Contact(peer) => {
+        match input {
+            LayerInput::Contact(peer) => {
                 self.holdback.handle_contact(wall);
                 self.chat.handle_contact(peer, now);
                 outbox.push_back(Output::Net(NetAction::Contact(peer)));
             }
-            Extension::Lost(peer) => {
+            LayerInput::Lost(peer) => {
                 self.chat.handle_lost(peer);
                 outbox.push_back(Output::Net(NetAction::Lost(peer)));
             }
-            Extension::Envelope(from, TAG_CHAT, content) => self.chat.handle_message(from, &content, now),
-            Extension::Envelope(from, TAG_LATER_FACTS, content) => self.chat.handle_later_message(from, &content, now),
-            Extension::Envelope(from, tag, content) => {
+            LayerInput::Envelope(from, TAG_CHAT, content) => self.chat.handle_message(from, &content, now),
+            LayerInput::Envelope(from, TAG_EXTENDED_FACTS, content) => {
+                self.chat.handle_extended_message(from, &content, now)
+            }
+            LayerInput::Envelope(from, tag, content) => {
                 outbox.push_back(Output::Net(NetAction::TakeEnvelope { from, tag, content }));
             }
-            Extension::Annotation(message, tag, content) => {
+            LayerInput::Annotation(message, tag, content) => {
                 if let Some(annotation) = Annotation::decode(tag, &content) {
                     self.chat.handle_annotation(message, &annotation);
                 }
             }
             // The member gives these to the board of alerts alone.
-            Extension::Skipped(..) => {}
+            LayerInput::Skipped(..) => {}
         }
     }
 
@@ -197,7 +201,7 @@ impl ChatLayer {
         while let Some(action) = first.take().or_else(|| self.chat.poll_action()) {
             match action {
                 Action::Send(to, content) => sends.push(Output::envelope(to, TAG_CHAT, content)),
-                Action::SendLater(to, content) => sends.push(Output::envelope(to, TAG_LATER_FACTS, content)),
+                Action::SendExtended(to, content) => sends.push(Output::envelope(to, TAG_EXTENDED_FACTS, content)),
                 Action::Store(record) => records.push(record),
                 Action::Notify(Update::Guests) => has_new_guests = true,
                 Action::DeleteFile(file) => outbox.push_back(Output::File(FileAction::Delete(file))),

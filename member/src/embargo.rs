@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use group::Group;
-use group::extension::Extension;
+use group::layer::LayerInput;
 use overlay::PeerId;
 
 use crate::envelope::{TAG_CLOCK, TAG_RENEWAL, TAG_WORK};
@@ -44,8 +44,8 @@ impl Embargo {
     }
 
     /// Drops what waits for a peer that has become unreachable.
-    pub(crate) fn handle_extension(&mut self, extension: &Extension) {
-        if let Extension::Lost(peer) = extension {
+    pub(crate) fn handle_input(&mut self, input: &LayerInput) {
+        if let LayerInput::Lost(peer) = input {
             self.held.remove(peer);
         }
     }

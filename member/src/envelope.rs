@@ -1,7 +1,7 @@
 //! The envelopes between members that this crate defines. The content of a released tag never changes, but its enum may
 //! gain variants, which older members drop.
 
-use group::extension::Extension;
+use group::layer::LayerInput;
 #[doc(inline)]
 pub use group::tags::{TAG_CLOCK, TAG_DEVICES, TAG_PAGING, TAG_RENEWAL, TAG_WORK};
 pub(crate) use group::tags::{TAG_DEPOSITS, TAG_TAKEOVER};
@@ -24,9 +24,9 @@ pub(crate) fn send(to: Vec<PeerId>, tag: u16, message: &impl Serialize, outbox: 
 }
 
 /// Returns the sender and the message, if the input is a valid envelope with this tag.
-pub(crate) fn read<T: DeserializeOwned>(extension: &Extension, wanted: u16) -> Option<(PeerId, T)> {
-    match extension {
-        Extension::Envelope(from, tag, content) if *tag == wanted => Some((*from, overlay::decode(content).ok()?)),
+pub(crate) fn read<T: DeserializeOwned>(input: &LayerInput, wanted: u16) -> Option<(PeerId, T)> {
+    match input {
+        LayerInput::Envelope(from, tag, content) if *tag == wanted => Some((*from, overlay::decode(content).ok()?)),
         _ => None,
     }
 }

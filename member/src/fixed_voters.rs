@@ -34,7 +34,7 @@ impl FixedVoters {
 }
 
 fn current_ids(group: &Group) -> &[PeerId] {
-    match group.charter().and_then(|_| group.history().log().config()) {
+    match group.initial_config().and_then(|_| group.history().log().config()) {
         Some((_, config)) => &config.voters,
         None => &[],
     }

@@ -49,7 +49,7 @@ impl Guards {
 
     /// Follows the group's lease, or else issues a guard that was requested. Returns true if there was work.
     pub(crate) fn poll(&mut self, group: &mut Group, outbox: &mut Outbox, now: Now) -> bool {
-        let reports = group.charter().is_some() && group.is_member();
+        let reports = group.initial_config().is_some() && group.is_member();
         if !reports && self.lease.is_none() && !self.is_requested {
             return false;
         }

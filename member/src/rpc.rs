@@ -8,7 +8,7 @@ use std::time::Instant;
 
 use bytes::{Buf as _, Bytes};
 use chat::TAG_ANSWER;
-use group::extension::Extension;
+use group::layer::LayerInput;
 use overlay::PeerId;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -92,15 +92,15 @@ impl<P> Rpc<P> {
     }
 
     /// Follows the reachable peers and takes answers. Returns true if the input concerns nobody else.
-    pub(crate) fn handle_extension(&mut self, extension: &Extension) -> bool {
-        match extension {
-            Extension::Envelope(from, TAG_ANSWER, content) => return self.handle_answer(*from, content.clone()),
-            Extension::Contact(peer) => {
+    pub(crate) fn handle_input(&mut self, input: &LayerInput) -> bool {
+        match input {
+            LayerInput::Envelope(from, TAG_ANSWER, content) => return self.handle_answer(*from, content.clone()),
+            LayerInput::Contact(peer) => {
                 self.peers.insert(*peer);
                 // The route has changed, and whatever was on the old one may be lost.
                 self.give_up(|open| open.peer == *peer);
             }
-            Extension::Lost(peer) => {
+            LayerInput::Lost(peer) => {
                 self.peers.remove(peer);
                 self.give_up(|open| open.peer == *peer);
             }
@@ -197,10 +197,10 @@ mod tests {
     fn only_the_peer_that_was_asked_can_answer_and_only_once() {
         let now = start();
         let (mut rpc, answer) = asked(TAG_ALERT, now);
-        assert!(!rpc.handle_extension(&Extension::Envelope(PeerId::new(Uuid::max()), TAG_ANSWER, answer.clone())));
-        let answer = Extension::Envelope(PEER, TAG_ANSWER, answer);
-        assert!(rpc.handle_extension(&answer));
-        assert!(!rpc.handle_extension(&answer));
+        assert!(!rpc.handle_input(&LayerInput::Envelope(PeerId::new(Uuid::max()), TAG_ANSWER, answer.clone())));
+        let answer = LayerInput::Envelope(PEER, TAG_ANSWER, answer);
+        assert!(rpc.handle_input(&answer));
+        assert!(!rpc.handle_input(&answer));
         assert_eq!(rpc.poll(now).unwrap().answer(), Some(true));
         assert!(rpc.poll(now + SECOND).is_none());
     }
@@ -209,16 +209,16 @@ mod tests {
     fn a_protocol_leaves_the_answers_of_another_alone() {
         let (mut alerts, _) = asked(TAG_ALERT, start());
         let (_, answer) = asked(TAG_FILE_REQUEST, start());
-        assert!(!alerts.handle_extension(&Extension::Envelope(PEER, TAG_ANSWER, answer)));
+        assert!(!alerts.handle_input(&LayerInput::Envelope(PEER, TAG_ANSWER, answer)));
     }
 
     #[test]
     fn a_request_ends_at_its_deadline_or_when_its_route_changes() {
         let now = start();
         let (mut rpc, _) = asked(TAG_ALERT, now);
-        for change in [Extension::Contact(PEER), Extension::Lost(PEER)] {
+        for change in [LayerInput::Contact(PEER), LayerInput::Lost(PEER)] {
             let mut rpc = rpc.clone();
-            rpc.handle_extension(&change);
+            rpc.handle_input(&change);
             assert_eq!(rpc.poll(now).unwrap().answer::<bool>(), None);
         }
         assert!(rpc.poll(now).is_none());
@@ -229,7 +229,7 @@ mod tests {
     fn asked(tag: u16, now: Instant) -> (Rpc<()>, Bytes) {
         let mut rpc = Rpc::new(tag, 7);
         let mut outbox = Outbox::new();
-        rpc.handle_extension(&Extension::Contact(PEER));
+        rpc.handle_input(&LayerInput::Contact(PEER));
         rpc.ask(PEER, &42_u8, (), now + SECOND, &mut outbox);
         let Some(Output::Net(NetAction::SendEnvelope { content: request, .. })) = outbox.pop_front() else {
             panic!("nothing was sent")

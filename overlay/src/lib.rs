@@ -14,8 +14,8 @@
 //!
 //! - **Making links:** `peering` decides whom to dial and when, and which connection becomes a link. `refusal` has the
 //!   reasons why two peers are not linked.
-//! - **Noticing a dead link:** `liveness` numbers the pings and judges their echoes. `patience` says how long a link
-//!   may be silent, from its measured round trips.
+//! - **Noticing a dead link:** `liveness` numbers the pings and judges their echoes. `adaptive_timeout` says how long a
+//!   link may be silent, from its measured round trips.
 //! - **Who reaches whom:** `overlay` tells the others of this peer's links, and finds the paths through theirs. `scale`
 //!   slows routine traffic down as the group grows.
 //! - **What goes in and out:** `peer` has the ids and addresses, and `event` the news for the application. `codec`
@@ -72,6 +72,7 @@
 //! }
 //! ```
 
+mod adaptive_timeout;
 mod class;
 pub mod codec;
 mod error;
@@ -80,20 +81,19 @@ mod event;
 pub mod fuzz;
 mod liveness;
 mod overlay;
-mod patience;
 mod peer;
 mod peering;
 mod refusal;
 mod scale;
 pub mod wording;
 
+pub use crate::adaptive_timeout::{AdaptiveTimeout, MAX_TIMEOUT_FACTOR};
 pub use crate::class::Class;
 pub use crate::codec::{MAX_MESSAGE_BYTES, decode, encode};
 pub use crate::error::{AddressError, DecodeError};
 pub use crate::event::{Event, Farewell, Unreachable};
 pub use crate::liveness::{LinkHealth, Liveness, Ping};
 pub use crate::overlay::{Change, LinkState, Message, Overlay, Relay, Route, Verdict, Version};
-pub use crate::patience::{MAX_PATIENCE, Patience};
 pub use crate::peer::{Address, Incarnation, MAX_PEER_NAME_BYTES, PeerId, PeerInfo};
 pub use crate::peering::{Action, Connection, DialId, LONGEST_REDIAL_PAUSE, Peering};
 pub use crate::refusal::{

@@ -2,10 +2,12 @@
 //!
 //! A connection on which only one end hears the other is worse than none, because the two disagree about who is
 //! reachable. So each end numbers its pings and echoes the last number that it saw, and only a new echo is a *proof*.
-//! Bulk on a thin link delays the echoes. Its *progress* counts as life too, for [`MAX_PATIENCE`] timeouts at most.
+//! Bulk on a thin link delays the echoes. Its *progress* counts as life too, for [`MAX_TIMEOUT_FACTOR`] timeouts at
+//! most.
 //!
-//! A link that is silent beyond its [`Patience`] is *suspected*: it carries only pings, and the peer is redialled. If it
-//! proves itself again first, both ends start over on it with a greeting, exactly as on a new connection.
+//! A link that is silent beyond its [`AdaptiveTimeout`] is *suspected*: it carries only pings, and the peer is
+//! redialled. If it proves itself again first, both ends start over on it with a greeting, exactly as on a new
+//! connection.
 //!
 //! ```text
 //! New --greeting--> Up --silence--> Suspected --proof--> Resuming
@@ -23,7 +25,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::health::LinkHealth;
 use self::health::Symptoms;
-use crate::patience::{MAX_PATIENCE, Patience};
+use crate::adaptive_timeout::{AdaptiveTimeout, MAX_TIMEOUT_FACTOR};
 
 /// The most unanswered pings on record. The echo of an older one is a proof, but no measurement.
 const REMEMBERED: usize = 64;
@@ -68,7 +70,7 @@ struct Pending {
 pub struct Liveness {
     /// The configured timeout.
     timeout: Duration,
-    /// The least patience, which is longer in a large or busy mesh.
+    /// The least adaptive timeout, which is longer in a large or busy mesh.
     floor: Duration,
     phase: Phase,
     began: Instant,
@@ -89,7 +91,7 @@ pub struct Liveness {
     progressed: Instant,
     expires: Instant,
     round_trip: Option<Duration>,
-    patience: Patience,
+    adaptive_timeout: AdaptiveTimeout,
     symptoms: Symptoms,
 }
 
@@ -114,7 +116,7 @@ impl Liveness {
             progressed: now,
             expires: now + timeout,
             round_trip: None,
-            patience: Patience::default(),
+            adaptive_timeout: AdaptiveTimeout::default(),
             symptoms: Symptoms::default(),
         }
     }
@@ -125,16 +127,16 @@ impl Liveness {
     /// pass. TCP can recover from such an MTU black hole, but only on a connection that lasts long enough.
     pub fn succeed(&mut self, former: &Self) {
         let now = self.began;
-        self.patience = former.patience;
+        self.adaptive_timeout = former.adaptive_timeout;
         self.symptoms = former.symptoms;
         let handshake = self.timeout / 5 + former.round_trip.unwrap_or_default() * 4;
         if matches!(former.phase, Phase::Suspected { since } if now < since + handshake)
             && former.proved < former.began + self.timeout * 3 / 2
         {
-            self.patience.saturate(self.timeout, now);
+            self.adaptive_timeout.saturate(self.timeout, now);
             self.symptoms.note_black_hole(now);
         }
-        self.extend(now + self.patience_at(now));
+        self.extend(now + self.adaptive_timeout_at(now));
     }
 
     /// Returns the next ping to send, with the hash of the sender's table.
@@ -254,12 +256,13 @@ impl Liveness {
     pub fn health(&self, now: Instant) -> LinkHealth {
         let granted = if self.is_stale() { Duration::ZERO } else { self.expires - self.proved };
         // What the size of the mesh adds says nothing about this link.
-        let measured = self.patience.at(self.timeout, now).max(self.timeout + granted.saturating_sub(self.floor));
-        self.symptoms.judge(measured.min(self.timeout * MAX_PATIENCE), now)
+        let measured =
+            self.adaptive_timeout.at(self.timeout, now).max(self.timeout + granted.saturating_sub(self.floor));
+        self.symptoms.judge(measured.min(self.timeout * MAX_TIMEOUT_FACTOR), now)
     }
 
-    fn patience_at(&self, now: Instant) -> Duration {
-        self.patience.at(self.timeout, now).max(self.floor)
+    fn adaptive_timeout_at(&self, now: Instant) -> Duration {
+        self.adaptive_timeout.at(self.timeout, now).max(self.floor)
     }
 
     /// Starts over after an outage, across which nothing is measured (Karn's rule).
@@ -267,7 +270,7 @@ impl Liveness {
         self.pending.clear();
         self.phase = phase;
         self.proved = now;
-        self.expires = now + self.patience_at(now);
+        self.expires = now + self.adaptive_timeout_at(now);
     }
 
     /// Measures no ping from before a pause of this process.
@@ -280,7 +283,7 @@ impl Liveness {
     fn note_progress(&mut self, now: Instant) {
         self.progressed = now;
         if !self.is_stale() {
-            self.extend((now + self.patience_at(now)).min(self.proved + self.timeout * MAX_PATIENCE));
+            self.extend((now + self.adaptive_timeout_at(now)).min(self.proved + self.timeout * MAX_TIMEOUT_FACTOR));
         }
     }
 
@@ -290,13 +293,13 @@ impl Liveness {
             let round_trip = elapsed.saturating_sub(Duration::from_micros(ping.held_us));
             self.heard = answered.sent_at;
             self.round_trip = Some(round_trip);
-            self.patience.measure(round_trip, now);
+            self.adaptive_timeout.measure(round_trip, now);
             let is_loaded = self.pending.iter().any(|pending| pending.is_behind_bulk) || self.proved < self.progressed;
             self.symptoms.note_round_trip(round_trip, is_loaded);
         }
         self.pending.retain(|pending| pending.sequence > ping.echo);
         self.echoed = ping.echo;
         self.proved = now;
-        self.expires = now + self.patience_at(now);
+        self.expires = now + self.adaptive_timeout_at(now);
     }
 }

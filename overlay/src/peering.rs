@@ -330,9 +330,10 @@ impl Peering {
         is_link
     }
 
-    /// Notes the other end of a link that is going down, and the `patience` that it needed. Redials get as much.
-    pub fn note_last_link(&mut self, peer: &PeerInfo, patience: Duration) {
-        self.book.note_last_link(peer, patience);
+    /// Notes the other end of a link that is going down, and the `adaptive_timeout` that it needed. Redials get as
+    /// much.
+    pub fn note_last_link(&mut self, peer: &PeerInfo, adaptive_timeout: Duration) {
+        self.book.note_last_link(peer, adaptive_timeout);
     }
 
     /// Ends the consent to a dial, because its dialler decided against it or never decided.

@@ -60,9 +60,9 @@ pub(super) fn fill(
     displaced: &mut Ledger,
 ) -> rusqlite::Result<()> {
     let mut insert = Insert::new(connection)?;
-    for (index, say) in page.lines().iter().rev() {
+    for (index, record) in page.lines().iter().rev() {
         if gaps.contains(index.number()) {
-            insert.entry(*index, &Entry::Line(say.clone()))?;
+            insert.entry(*index, &Entry::Record(record.clone()))?;
         }
     }
     gaps.remove(page.indexes());
@@ -101,8 +101,8 @@ pub(super) fn read_page(connection: &mut Connection, wanted: Range<u64>) -> colu
     while let Some(row) = rows.next()? {
         let row = columns::entry(row)?;
         let entry = row.decode().map_err(|error| Unread::Damaged(format!("entry {}: {error}", row.index)))?;
-        if let Entry::Line(say) = &*entry
-            && !draft.add(row.index, say)
+        if let Entry::Record(record) = &*entry
+            && !draft.add(row.index, record)
         {
             break;
         }

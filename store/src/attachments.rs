@@ -8,7 +8,7 @@ use std::ops::RangeInclusive;
 
 use chat::Annotation;
 use chat::file::Attachment;
-use group::extension;
+use group::layer;
 use history::Entry;
 use rusqlite::Connection;
 
@@ -17,7 +17,7 @@ use super::unsigned::Unsigned;
 
 /// Returns the file that the body of an entry describes, if it is such an annotation.
 pub(super) fn decode(body: &[u8]) -> Option<Attachment> {
-    let (tag, content) = extension::annotation(body)?;
+    let (tag, content) = layer::annotation(body)?;
     Annotation::decode(tag, content)?.file
 }
 
@@ -28,8 +28,8 @@ pub(super) fn in_log(connection: &Connection, part: RangeInclusive<u64>) -> colu
     let mut rows = statement.query([*part.start(), *part.end()].map(Unsigned))?;
     let mut files = Vec::new();
     while let Some(row) = rows.next()? {
-        if let Ok(Entry::Line(say)) = columns::entry(row)?.decode().as_deref() {
-            files.extend(decode(&say.body));
+        if let Ok(Entry::Record(record)) = columns::entry(row)?.decode().as_deref() {
+            files.extend(decode(&record.body));
         }
     }
     Ok(files)

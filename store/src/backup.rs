@@ -25,7 +25,7 @@ use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use group::service::{Charter, Level, Machine};
+use group::service::{InitialConfig, Level, Machine};
 use history::RunningHash;
 use rusqlite::types::Value;
 use rusqlite::{Connection, params_from_iter};
@@ -42,7 +42,7 @@ use super::columns::{self, ENTRY, Insert, Log, Unread};
 use super::files::Files;
 use super::log_bounds::LogBounds;
 use super::state::{StateFile, States};
-use super::{archive, charter, erasure, names, origin, schema, unsigned, upgrade, verify};
+use super::{archive, erasure, initial_config, names, origin, schema, unsigned, upgrade, verify};
 
 /// The size of the pieces in which entries are copied.
 const PIECE_BYTES: usize = 1 << 20;
@@ -127,7 +127,7 @@ pub fn fill(
             pool::copy(source, target)?;
             let has_all_facts = facts::copy(directory, source, target)?;
             // The member may have been stopped, or may be slower than this, before it has erased what is retracted.
-            if charter::level(target)? >= Level::FOUR {
+            if initial_config::level(target)? >= Level::FOUR {
                 // Only level 4 of the group's rules allows erasing.
                 has_erased = erasure::erase_at_once(target, facts::chat(target)?.eraser())?;
             }
@@ -242,12 +242,12 @@ pub(super) fn claim(connection: &Connection, directory: &Path) -> columns::Resul
 }
 
 /// Gives the group a new identity, so that the restored group and the original refuse each other. A group with fixed
-/// voters is identified by its charter, and any other by its origin.
+/// voters is identified by its initial configuration, and any other by its origin.
 fn found_new_group(backup: &Connection) -> columns::Result<()> {
     let hash = last_hash(backup)?;
-    if let Some(original) = charter::read(backup)?.filter(Charter::is_sealed) {
+    if let Some(original) = initial_config::read(backup)?.filter(InitialConfig::is_sealed) {
         // This follows from the backup alone, so hosts that each restore it still form one group.
-        charter::write(backup, &original.restored(label::taken_at(backup)?, hash))?;
+        initial_config::write(backup, &original.restored(label::taken_at(backup)?, hash))?;
     } else {
         let original = origin::read(backup)?.unwrap_or_default();
         origin::write(backup, &original.restored(SystemTime::now().into(), hash))?;
@@ -257,7 +257,7 @@ fn found_new_group(backup: &Connection) -> columns::Result<()> {
 
 /// Returns the running hash of the whole log, which is computed from the latest snapshot on.
 fn last_hash(backup: &Connection) -> columns::Result<RunningHash> {
-    let snapshot = columns::snapshots(backup, columns::log(backup)?.regime)?.pop();
+    let snapshot = columns::snapshots(backup, columns::log(backup)?.history_id)?.pop();
     let folded = snapshot.as_ref().map_or(0, |snapshot| snapshot.index);
     let start = snapshot.map(|snapshot| snapshot.hash).unwrap_or_default();
     let sql = format!("SELECT {ENTRY} FROM entries WHERE idx > ? ORDER BY idx");
@@ -279,13 +279,13 @@ fn reading<T>(directory: &Path, read: impl FnOnce(&Connection) -> columns::Resul
 
 /// Copies the decided part of the log and the tables that belong to it, and returns its last index.
 fn copy(source: &Connection, target: &Connection, mut progress: impl FnMut(u64, u64)) -> columns::Result<u64> {
-    let Log { bounds: LogBounds { base, .. }, regime, accepted, .. } = columns::log(source)?;
+    let Log { bounds: LogBounds { base, .. }, history_id, accepted, .. } = columns::log(source)?;
     let mut decided = voters::confirmed(source)?;
-    if let Some(founders) = charter::read(source)? {
-        charter::write(target, &founders)?;
+    if let Some(founders) = initial_config::read(source)? {
+        initial_config::write(target, &founders)?;
     }
-    charter::raise_level(target, charter::level(source)?)?;
-    for snapshot in columns::snapshots(source, regime)? {
+    initial_config::raise_level(target, initial_config::level(source)?)?;
+    for snapshot in columns::snapshots(source, history_id)? {
         decided = decided.max(snapshot.index);
         columns::write_snapshot(target, &snapshot)?;
     }
@@ -308,7 +308,7 @@ fn copy(source: &Connection, target: &Connection, mut progress: impl FnMut(u64, 
     }
     // A fencing token is a ballot, whose high bits may hold a time stamp. A restored member whose clock is behind
     // issues higher tokens than the backup's only if it knows that stamp. No other promise is kept.
-    let promised = accepted.filter(|ballot| ballot.regime != ballot.regime.unstamped());
+    let promised = accepted.filter(|ballot| ballot.history_id != ballot.history_id.unstamped());
     columns::write_log(
         target,
         &Log { promised, bounds: LogBounds { last, decided, base, ..LogBounds::default() }, ..Log::default() },
@@ -379,7 +379,7 @@ fn copy_middle_snapshots(source: &Connection, target: &Connection) -> columns::R
 /// claim the latest index, but a group that is restored from it would never become ready.
 fn check_needs_no_state(source: &Connection) -> columns::Result<()> {
     let log = columns::log(source)?;
-    let snapshots = columns::snapshots(source, log.regime)?;
+    let snapshots = columns::snapshots(source, log.history_id)?;
     if snapshots.iter().any(|snapshot| snapshot.index <= log.bounds.base && Machine::named_in(snapshot).is_some()) {
         let why = "this member lacks the group's keys or replicated state: let it catch up, or back up another";
         return Err(as_sql(io::Error::other(why)).into());

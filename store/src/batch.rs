@@ -9,7 +9,7 @@
 
 use bytes::Bytes;
 use chat::ArchivePage;
-use history::{Entry, MessageId, Op, Say, Snapshot, Write};
+use history::{Entry, LogRecord, MessageId, Op, Snapshot, Write};
 use overlay::{Address, MAX_MESSAGE_BYTES, PeerId};
 use thiserror::Error;
 
@@ -38,7 +38,7 @@ pub struct Batch {
     /// Old messages from another member. Only those that lie in the gaps of the archive are written.
     pub archive: Option<Box<ArchivePage>>,
     /// Unconfirmed lines to keep.
-    pub pool_add: Vec<Say>,
+    pub pool_add: Vec<LogRecord>,
     /// Lines that the store no longer needs to keep.
     pub pool_remove: Vec<MessageId>,
     /// The members of the group, in an encoding that the store does not read.
@@ -125,12 +125,12 @@ fn op_weight(op: &Op<PeerId>) -> usize {
 
 fn entry_weight(entry: &Entry<PeerId>) -> usize {
     // The text of a line also has a column of its own.
-    let text = if let Entry::Line(say) = entry { say.body.len() } else { 0 };
+    let text = if let Entry::Record(record) = entry { record.body.len() } else { 0 };
     entry.weight() + text
 }
 
-fn say_weight(say: &Say) -> usize {
-    ROW_OVERHEAD + say.heads.len() * size_of::<MessageId>() + say.body.len()
+fn say_weight(record: &LogRecord) -> usize {
+    ROW_OVERHEAD + record.heads.len() * size_of::<MessageId>() + record.body.len()
 }
 
 fn snapshot_weight(snapshot: &Snapshot<PeerId>) -> usize {
@@ -139,7 +139,7 @@ fn snapshot_weight(snapshot: &Snapshot<PeerId>) -> usize {
 
 #[cfg(test)]
 mod tests {
-    use history::{Ballot, Entries, Regime};
+    use history::{Ballot, Entries, HistoryId};
 
     use super::*;
 
@@ -150,16 +150,16 @@ mod tests {
     #[test]
     fn only_what_is_promised_to_somebody_waits_for_the_disk() {
         let peer = PeerId::random();
-        let ballot = Ballot { regime: Regime::founded(peer), round: 1, peer };
+        let ballot = Ballot { history_id: HistoryId::founded(peer), round: 1, peer };
         let lazy = Batch { roster: Some(Bytes::new()), ..batch(Op::Decided(1)) };
         assert!(!lazy.promises());
         for op in [
             Op::Accepted(None),
-            Op::Left(ballot),
+            Op::Abandon(ballot),
             Op::Truncate(1),
             Op::Append { after: 0, entries: Entries::default() },
-            Op::SetAside(1),
-            Op::DropAside,
+            Op::KeepDivergentSuffix(1),
+            Op::DropDivergentSuffix,
         ] {
             assert!(batch(op.clone()).promises(), "{op:?}");
         }

@@ -15,7 +15,7 @@ use std::hash::Hasher as _;
 use bytes::Bytes;
 use fnv::FnvHasher;
 use group::{Message, Name, Timestamp};
-use history::{Ballot, Entries, Entry, Index, MessageId, Regime, Say, Session, Snapshot};
+use history::{Ballot, Entries, Entry, HistoryId, Index, LogRecord, MessageId, Session, Snapshot};
 use overlay::{DecodeError, Incarnation, PeerId};
 use rusqlite::{CachedStatement, Connection, OptionalExtension as _, Row as SqlRow, params};
 use serde::{Deserialize, Serialize};
@@ -77,9 +77,9 @@ pub(super) struct Log {
     /// The ballot under which it has accepted its log.
     pub(super) accepted: Option<Ballot<PeerId>>,
     /// The greatest ballot under which it may have acknowledged entries of a history that it has since abandoned.
-    pub(super) left: Option<Ballot<PeerId>>,
+    pub(super) abandoned: Option<Ballot<PeerId>>,
     /// The history of the log, from versions whose snapshots did not name it. The store keeps the value unchanged.
-    pub(super) regime: Option<Regime<PeerId>>,
+    pub(super) history_id: Option<HistoryId<PeerId>>,
     pub(super) bounds: LogBounds,
     /// The number of commits that waited for the disk.
     pub(super) commits: u64,
@@ -106,19 +106,31 @@ pub(super) fn identity(connection: &Connection) -> Result<(PeerId, Incarnation)>
 }
 
 pub(super) fn write_log(connection: &Connection, log: &Log) -> rusqlite::Result<()> {
-    let Log { bounds: LogBounds { last, decided, base, fork, aside, cuts, .. }, commits, .. } = log;
-    let [promised, accepted, regime, left] = log.blobs()?;
+    let Log { bounds: LogBounds { last, decided, base, fork, divergent_suffix, cuts, .. }, commits, .. } = log;
+    let [promised, accepted, history_id, abandoned] = log.blobs()?;
     let mut statement = connection.prepare_cached(
         "INSERT OR REPLACE INTO log
          (one, promised, accepted, regime, last, decided, base, fork, aside, cuts, commits, checksum, left_under)
          VALUES (1, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
     )?;
-    let sum = log.sum([&promised, &accepted, &regime], &left).finish();
-    let [last, decided, base, aside, cuts, commits] =
-        [last, decided, base, aside, cuts, commits].map(|n| n.cast_signed());
+    let sum = log.sum([&promised, &accepted, &history_id], &abandoned).finish();
+    let [last, decided, base, divergent_suffix, cuts, commits] =
+        [last, decided, base, divergent_suffix, cuts, commits].map(|n| n.cast_signed());
     let fork = fork.map(u64::cast_signed);
-    statement
-        .execute(params![promised, accepted, regime, last, decided, base, fork, aside, cuts, commits, sum, left])?;
+    statement.execute(params![
+        promised,
+        accepted,
+        history_id,
+        last,
+        decided,
+        base,
+        fork,
+        divergent_suffix,
+        cuts,
+        commits,
+        sum,
+        abandoned
+    ])?;
     Ok(())
 }
 
@@ -133,23 +145,23 @@ pub(super) fn log(connection: &Connection) -> Result<Log> {
     let blob = |column| row.get::<_, Option<Vec<u8>>>(column);
     let promised = blob(0)?;
     let accepted = blob(1)?;
-    let regime = blob(2)?;
-    let left = blob(11)?;
+    let history_id = blob(2)?;
+    let abandoned = blob(11)?;
     let bounds = LogBounds {
         last: unsigned(row, 3)?,
         decided: unsigned(row, 4)?,
         base: unsigned(row, 5)?,
         folded: 0,
         fork: row.get::<_, Option<i64>>(6)?.map(i64::cast_unsigned),
-        aside: unsigned(row, 7)?,
+        divergent_suffix: unsigned(row, 7)?,
         cuts: unsigned(row, 8)?,
     };
     let mut log = Log { bounds, commits: unsigned(row, 9)?, ..Log::default() };
-    log.sum([&promised, &accepted, &regime], &left).check(row.get(10)?, || "what was promised".into())?;
+    log.sum([&promised, &accepted, &history_id], &abandoned).check(row.get(10)?, || "what was promised".into())?;
     log.promised = decode(promised, "what was promised")?;
     log.accepted = decode(accepted, "what was accepted")?;
-    log.regime = decode(regime, "the regime")?;
-    log.left = decode(left, "what was left")?;
+    log.history_id = decode(history_id, "the regime")?;
+    log.abandoned = decode(abandoned, "what was left")?;
     Ok(log)
 }
 
@@ -287,16 +299,19 @@ pub(super) fn write_snapshot(connection: &Connection, snapshot: &Snapshot<PeerId
     Ok(())
 }
 
-/// Reads the earliest snapshot and the latest. If a snapshot does not name its history, `regime` is that history.
-pub(super) fn snapshots(connection: &Connection, regime: Option<Regime<PeerId>>) -> Result<Vec<Snapshot<PeerId>>> {
-    snapshots_at(connection, "(SELECT min(idx) FROM snapshot), (SELECT max(idx) FROM snapshot)", regime)
+/// Reads the earliest snapshot and the latest. If a snapshot does not name its history, `history_id` is that history.
+pub(super) fn snapshots(
+    connection: &Connection,
+    history_id: Option<HistoryId<PeerId>>,
+) -> Result<Vec<Snapshot<PeerId>>> {
+    snapshots_at(connection, "(SELECT min(idx) FROM snapshot), (SELECT max(idx) FROM snapshot)", history_id)
 }
 
 /// Reads the snapshot at which the log begins, if that is after an index.
 pub(super) fn start_after(connection: &mut Connection, index: u64) -> Result<Option<Snapshot<PeerId>>> {
     let connection = &connection.transaction()?;
-    let Log { bounds, regime, .. } = log(connection)?;
-    Ok(if index < bounds.base { snapshots_at(connection, &bounds.base.to_string(), regime)?.pop() } else { None })
+    let Log { bounds, history_id, .. } = log(connection)?;
+    Ok(if index < bounds.base { snapshots_at(connection, &bounds.base.to_string(), history_id)?.pop() } else { None })
 }
 
 /// Reads the latest snapshot before an index.
@@ -308,7 +323,7 @@ pub(super) fn snapshot_before(connection: &Connection, index: u64) -> Result<Opt
 pub(super) fn snapshots_at(
     connection: &Connection,
     indexes: &str,
-    regime: Option<Regime<PeerId>>,
+    history_id: Option<HistoryId<PeerId>>,
 ) -> Result<Vec<Snapshot<PeerId>>> {
     let sql = format!("SELECT idx, state, program, checksum FROM snapshot WHERE idx IN ({indexes}) ORDER BY idx");
     let mut statement = connection.prepare(&sql)?;
@@ -321,7 +336,7 @@ pub(super) fn snapshots_at(
         let sum = snapshot_sum(index.number(), &state, &program);
         sum.check(row.get(3)?, || format!("the snapshot at {index}"))?;
         let snapshot =
-            snapshot::decode(&state, program.into(), regime).filter(|snapshot| snapshot.index == index.number());
+            snapshot::decode(&state, program.into(), history_id).filter(|snapshot| snapshot.index == index.number());
         snapshots.push(snapshot.ok_or_else(|| Unread::Damaged(format!("the snapshot at {index} is not valid")))?);
     }
     Ok(snapshots)
@@ -351,9 +366,9 @@ pub(super) fn roster(connection: &Connection) -> Result<Option<Bytes>> {
 }
 
 /// Stores an unconfirmed message, in place of any with the same id.
-pub(super) fn write_pool_line(connection: &Connection, say: &Say) -> rusqlite::Result<()> {
-    let id = say.id;
-    let (line, sum) = encode_line(say)?;
+pub(super) fn write_pool_line(connection: &Connection, record: &LogRecord) -> rusqlite::Result<()> {
+    let id = record.id;
+    let (line, sum) = encode_line(record)?;
     let mut statement = connection
         .prepare_cached("INSERT OR REPLACE INTO pool (session, number, line, checksum) VALUES (?, ?, ?, ?)")?;
     statement.execute(params![id.session.uuid().as_bytes(), id.number.cast_signed(), line, sum])?;
@@ -361,7 +376,7 @@ pub(super) fn write_pool_line(connection: &Connection, say: &Say) -> rusqlite::R
 }
 
 /// Reads all unconfirmed messages.
-pub(super) fn pool(connection: &Connection) -> Result<Vec<Say>> {
+pub(super) fn pool(connection: &Connection) -> Result<Vec<LogRecord>> {
     let mut statement = connection.prepare("SELECT session, number, line, checksum FROM pool")?;
     let mut rows = statement.query([])?;
     let mut pool = Vec::new();
@@ -372,14 +387,14 @@ pub(super) fn pool(connection: &Connection) -> Result<Vec<Say>> {
 }
 
 /// Encodes a line that is kept outside the log, and returns its checksum too.
-pub(super) fn encode_line(say: &Say) -> rusqlite::Result<(Vec<u8>, i64)> {
-    let line = encode(say)?;
-    let sum = pool_sum(say.id, &line).finish();
+pub(super) fn encode_line(record: &LogRecord) -> rusqlite::Result<(Vec<u8>, i64)> {
+    let line = encode(record)?;
+    let sum = pool_sum(record.id, &line).finish();
     Ok((line, sum))
 }
 
 /// Reads such a line from the columns `session, number, line, checksum`.
-pub(super) fn line(row: &SqlRow<'_>) -> Result<Say> {
+pub(super) fn line(row: &SqlRow<'_>) -> Result<LogRecord> {
     let session = Session::new(Uuid::from_bytes(row.get(0)?));
     let id = MessageId { session, number: unsigned(row, 1)? };
     let line: Vec<u8> = row.get(2)?;
@@ -392,24 +407,25 @@ fn pool_sum(id: MessageId, line: &[u8]) -> Sum {
 }
 
 impl Log {
-    /// Encodes the promised ballot, the accepted ballot, the regime, and the ballot of the history that the log left.
+    /// Encodes the promised ballot, the accepted ballot, the history, and the ballot of the history that the log left.
     fn blobs(&self) -> rusqlite::Result<[Option<Vec<u8>>; 4]> {
-        let Self { promised, accepted, left, regime, .. } = self;
+        let Self { promised, accepted, abandoned, history_id, .. } = self;
         Ok([
             promised.as_ref().map(encode).transpose()?,
             accepted.as_ref().map(encode).transpose()?,
-            regime.as_ref().map(encode).transpose()?,
-            left.as_ref().map(encode).transpose()?,
+            history_id.as_ref().map(encode).transpose()?,
+            abandoned.as_ref().map(encode).transpose()?,
         ])
     }
 
-    /// Computes the checksum of the row. Without `left`, it is the sum of older versions, which had no such column.
-    fn sum(&self, blobs: [&Option<Vec<u8>>; 3], left: &Option<Vec<u8>>) -> Sum {
-        let LogBounds { last, decided, base, fork, aside, cuts, .. } = self.bounds;
+    /// Computes the checksum of the row. Without `abandoned`, it is the sum of older versions, which had no such
+    /// column.
+    fn sum(&self, blobs: [&Option<Vec<u8>>; 3], abandoned: &Option<Vec<u8>>) -> Sum {
+        let LogBounds { last, decided, base, fork, divergent_suffix, cuts, .. } = self.bounds;
         let sum = blobs.into_iter().fold(Sum::new(), |sum, blob| sum.option(blob.as_deref()));
         let sum = sum.number(last).number(decided).number(base).number(u64::from(fork.is_some()));
-        let sum = sum.number(fork.unwrap_or_default()).number(aside).number(cuts).number(self.commits);
-        if let Some(left) = left { sum.bytes(left) } else { sum }
+        let sum = sum.number(fork.unwrap_or_default()).number(divergent_suffix).number(cuts).number(self.commits);
+        if let Some(abandoned) = abandoned { sum.bytes(abandoned) } else { sum }
     }
 }
 

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use chat::Record;
 use group::Name;
-use group::service::{Charter, Level, Origin, UpgradeRecord, WitnessRecord};
+use group::service::{InitialConfig, Level, Origin, UpgradeRecord, WitnessRecord};
 use history::{Gaps, Op};
 use overlay::{Incarnation, PeerId};
 use rusqlite::{Connection, ErrorCode, Result, Transaction, TransactionBehavior, params};
@@ -23,7 +23,7 @@ use super::displaced::Ledger;
 use super::erasure::{self, Plan};
 use super::retention::{self, Expired};
 use super::unsigned;
-use super::{archive, charter, lineage, names, observers, origin, records, schema, upgrade, vacuum, witness};
+use super::{archive, initial_config, lineage, names, observers, origin, records, schema, upgrade, vacuum, witness};
 
 /// The most peers in the address book. The one that has been absent longest goes first.
 const MAX_REMEMBERED: u32 = 256;
@@ -31,7 +31,7 @@ const MAX_REMEMBERED: u32 = 256;
 /// A write that is not part of a batch, and goes with the next commit.
 #[derive(Clone, Debug)]
 pub(super) enum Chore {
-    Charter(Charter),
+    InitialConfig(InitialConfig),
     /// The deletion of the oldest entries under `--keep`.
     Delete(Expired),
     /// The replacement of retracted messages by tombstones.
@@ -146,8 +146,8 @@ impl Database {
         }
         for chore in &self.chores {
             match chore {
-                Chore::Charter(founders) => {
-                    charter::write(&transaction, founders)?;
+                Chore::InitialConfig(founders) => {
+                    initial_config::write(&transaction, founders)?;
                     policy.keeps_snapshots = true;
                 }
                 Chore::Delete(expired) => {
@@ -267,7 +267,7 @@ fn apply(
         gaps.apply(op);
         apply_op(transaction, op, log, policy)?;
         // This shares the transaction, so no crash leaves an entry where an earlier release would misread it.
-        charter::raise_level(transaction, Level::needed_for(op))?;
+        initial_config::raise_level(transaction, Level::needed_for(op))?;
         if let Op::Append { entries, .. } = op {
             displaced.watch(entries, log.bounds.last);
         }
@@ -303,18 +303,18 @@ fn apply_op(transaction: &Transaction<'_>, op: &Op<PeerId>, log: &mut Log, polic
     match op {
         Op::Promised(ballot) => log.promised = Some(*ballot),
         Op::Accepted(ballot) => log.accepted = *ballot,
-        Op::Left(ballot) => log.left = Some(*ballot),
+        Op::Abandon(ballot) => log.abandoned = Some(*ballot),
         Op::Decided(_) => {}
         Op::Truncate(len) => cut(transaction, *len)?,
         Op::Append { after, entries } => columns::write_entries(transaction, *after, entries)?,
-        Op::SetAside(fork) => {
+        Op::KeepDivergentSuffix(fork) => {
             execute_at(transaction, "DELETE FROM aside WHERE idx > ?", 0)?;
             let columns = columns::ENTRY;
             let copy = format!("INSERT INTO aside ({columns}) SELECT {columns} FROM entries WHERE idx > ?");
             execute_at(transaction, &copy, *fork)?;
             cut(transaction, *fork)?;
         }
-        Op::DropAside => execute_at(transaction, "DELETE FROM aside WHERE idx > ?", 0)?,
+        Op::DropDivergentSuffix => execute_at(transaction, "DELETE FROM aside WHERE idx > ?", 0)?,
         Op::Snapshot(snapshot) if policy.keeps_snapshots => {
             columns::write_snapshot(transaction, snapshot)?;
             execute_at(transaction, "UPDATE snapshot SET taken_at = unixepoch() WHERE idx = ?", snapshot.index)?;
@@ -334,8 +334,8 @@ fn apply_op(transaction: &Transaction<'_>, op: &Op<PeerId>, log: &mut Log, polic
 }
 
 fn apply_pool(transaction: &Transaction<'_>, batch: &Batch) -> Result<()> {
-    for say in &batch.pool_add {
-        columns::write_pool_line(transaction, say)?;
+    for record in &batch.pool_add {
+        columns::write_pool_line(transaction, record)?;
     }
     let mut remove = transaction.prepare_cached("DELETE FROM pool WHERE session = ? AND number = ?")?;
     for id in &batch.pool_remove {

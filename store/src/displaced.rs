@@ -13,8 +13,8 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use group::{Displaced, extension};
-use history::{Entries, Entry, MAX_MESSAGE_BYTES, MessageId, Say, Session};
+use group::{Displaced, layer};
+use history::{Entries, Entry, LogRecord, MAX_MESSAGE_BYTES, MessageId, Session};
 use overlay::PeerId;
 use rusqlite::{Connection, OptionalExtension as _, Result, params};
 use uuid::Uuid;
@@ -54,15 +54,15 @@ impl Ledger {
     pub(super) fn save(&mut self, connection: &Connection, kept: u64, decided: u64) -> Result<()> {
         save_texts(connection, kept, decided)?;
         let mut insert = connection.prepare("INSERT OR REPLACE INTO displaced VALUES (?, ?, ?, ?, ?, ?)")?;
-        each_line(connection, kept, decided, |row, say| {
-            let (line, sum) = columns::encode_line(say)?;
+        each_line(connection, kept, decided, |row, record| {
+            let (line, sum) = columns::encode_line(record)?;
             let kind = match (&*row.kind, &row.line) {
-                _ if extension::annotation(&say.body).is_some() => "annotation",
+                _ if layer::annotation(&record.body).is_some() => "annotation",
                 ("line", None) => "unknown",
                 (kind, _) => kind,
             };
-            let (session, number) = key(say.id);
-            insert.execute(params![say.lamport.cast_signed(), session, number, kind, line, sum]).map(drop)
+            let (session, number) = key(record.id);
+            insert.execute(params![record.lamport.cast_signed(), session, number, kind, line, sum]).map(drop)
         })?;
         self.recount(connection, decided)
     }
@@ -71,8 +71,8 @@ impl Ledger {
     /// look at them once they are decided.
     pub(super) fn watch(&mut self, entries: &Entries<PeerId>, last: u64) {
         let is_displaced = |entry: &Entry<PeerId>| {
-            let Entry::Line(say) = entry else { return false };
-            self.sessions.get(&say.id.session).is_some_and(|numbers| numbers.contains(&say.id.number))
+            let Entry::Record(record) = entry else { return false };
+            self.sessions.get(&record.id.session).is_some_and(|numbers| numbers.contains(&record.id.number))
         };
         if !self.sessions.is_empty() && entries.iter().any(|entry| is_displaced(&entry)) {
             self.watched = self.watched.max(last);
@@ -93,15 +93,15 @@ impl Ledger {
         let mut text =
             connection.prepare_cached("DELETE FROM former WHERE session = ? AND number = ? RETURNING idx")?;
         let counts = &mut self.counts;
-        each_line(connection, after, last, |row, say| {
-            let deleted = whole.execute(params![say.lamport.cast_signed(), key(say.id).0])?;
-            match text.query_row(key(say.id), unsigned::first).optional()? {
+        each_line(connection, after, last, |row, record| {
+            let deleted = whole.execute(params![record.lamport.cast_signed(), key(record.id).0])?;
+            match text.query_row(key(record.id), unsigned::first).optional()? {
                 Some(old_index) => {
                     counts.stranded = counts.stranded.saturating_sub(1);
                     counts.moved += u64::from(old_index != row.index.number());
                 }
                 // An annotation only describes another message, and is in none of the counts.
-                None if extension::annotation(&say.body).is_some() => {}
+                None if layer::annotation(&record.body).is_some() => {}
                 None => counts.withheld = counts.withheld.saturating_sub(deleted as u64),
             }
             Ok(())
@@ -137,7 +137,7 @@ fn save_texts(connection: &Connection, kept: u64, decided: u64) -> Result<usize>
 }
 
 /// Returns as many displaced lines as fit one message, after a Lamport time and session.
-pub(super) fn page(connection: &Connection, after: Option<(u64, Session)>) -> columns::Result<Vec<Say>> {
+pub(super) fn page(connection: &Connection, after: Option<(u64, Session)>) -> columns::Result<Vec<LogRecord>> {
     let (lamport, session) = match after {
         Some((lamport, session)) => (lamport.cast_signed(), session.uuid()),
         // This comes before every row.
@@ -153,9 +153,9 @@ pub(super) fn page(connection: &Connection, after: Option<(u64, Session)>) -> co
     while bytes < MAX_MESSAGE_BYTES
         && let Some(row) = rows.next()?
     {
-        let say = columns::line(row)?;
-        bytes += say.body.len() + 2 * ROW_OVERHEAD;
-        page.push(say);
+        let record = columns::line(row)?;
+        bytes += record.body.len() + 2 * ROW_OVERHEAD;
+        page.push(record);
     }
     Ok(page)
 }
@@ -165,7 +165,7 @@ fn each_line(
     connection: &Connection,
     after: u64,
     last: u64,
-    mut visit: impl FnMut(&Row, &Say) -> Result<()>,
+    mut visit: impl FnMut(&Row, &LogRecord) -> Result<()>,
 ) -> Result<()> {
     let mut statement =
         connection.prepare_cached(&format!("SELECT {ENTRY} FROM entries WHERE idx > ? AND idx <= ?"))?;
@@ -173,8 +173,8 @@ fn each_line(
     while let Some(row) = rows.next()? {
         match columns::entry(row) {
             Ok(row) => {
-                if let Ok(Entry::Line(say)) = row.decode().as_deref() {
-                    visit(&row, say)?;
+                if let Ok(Entry::Record(record)) = row.decode().as_deref() {
+                    visit(&row, record)?;
                 }
             }
             Err(Unread::Damaged(what)) => tracing::warn!(what, "a damaged entry cannot be offered again"),

@@ -101,7 +101,7 @@ fn erase_entry(
         None => None,
     };
     if let Some(tombstone) = line.erased(eraser, before) {
-        let entries = Entries::from_iter([Piece::from(Entry::Line(tombstone))]);
+        let entries = Entries::from_iter([Piece::from(Entry::Record(tombstone))]);
         columns::replace_entries(connection, table.name(), index - 1, &entries)?;
     }
     Ok(())

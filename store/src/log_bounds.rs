@@ -27,10 +27,11 @@ pub(super) struct LogBounds {
     pub(super) folded: u64,
     /// The number of times that decided entries left the log. All derived data must then be built again.
     pub(super) cuts: u64,
-    /// The index after which accepted entries were moved to the table `aside`, for the next leader to settle.
+    /// The index after which accepted entries were moved to the table `divergent_suffix`, for the next leader to
+    /// settle.
     pub(super) fork: Option<u64>,
     /// The number of entries set aside.
-    pub(super) aside: u64,
+    pub(super) divergent_suffix: u64,
 }
 
 impl LogBounds {
@@ -43,7 +44,7 @@ impl LogBounds {
     /// Applies one change. A refused change may be applied in part.
     pub(super) fn apply(&mut self, op: &Op<PeerId>) -> Result<(), Refusal> {
         match op {
-            Op::Promised(_) | Op::Accepted(_) | Op::Left(_) => {}
+            Op::Promised(_) | Op::Accepted(_) | Op::Abandon(_) => {}
             Op::Truncate(len) => self.truncate(*len)?,
             Op::Append { after, entries } => {
                 if *after != self.last {
@@ -57,17 +58,17 @@ impl LogBounds {
                     }
                 }
             }
-            Op::SetAside(fork) => {
+            Op::KeepDivergentSuffix(fork) => {
                 if *fork > self.last {
                     return Err(Refusal::Gap { given: fork.saturating_add(1), last: self.last });
                 }
                 self.fork = Some(*fork);
-                self.aside = self.last - fork;
+                self.divergent_suffix = self.last - fork;
                 self.cut(*fork)?;
             }
-            Op::DropAside => {
+            Op::DropDivergentSuffix => {
                 self.fork = None;
-                self.aside = 0;
+                self.divergent_suffix = 0;
             }
             // No promise depends on this number. Beyond the end it is ignored, or it would count for entries that come
             // later.
@@ -143,7 +144,7 @@ mod tests {
     use std::sync::Arc;
 
     use bytes::Bytes;
-    use history::{Applied, Config, Entry, Lineage, Regime, RunningHash, Snapshot};
+    use history::{Applied, Config, Entry, HistoryId, Lineage, RunningHash, Snapshot};
 
     use super::*;
 
@@ -156,7 +157,7 @@ mod tests {
         let peer = PeerId::new(uuid::Uuid::from_u128(9));
         let config = Config { voters: vec![peer], tie_breaker: peer, fork: None };
         let (hash, applied, state) = (RunningHash::default(), Applied::default(), Bytes::new());
-        let lineage = Lineage::known_from(1, Regime::founded(peer));
+        let lineage = Lineage::known_from(1, HistoryId::founded(peer));
         Box::new(Snapshot { index, hash, lineage, config, config_index: 1, applied, state })
     }
 
@@ -191,7 +192,7 @@ mod tests {
         let after = extent(9, 8).after(&[restart(100), append(100, 1)]).unwrap();
         assert_eq!(after, LogBounds { base: 100, folded: 100, cuts: 1, ..extent(101, 100) });
         assert_eq!(after.after(&[Op::Truncate(50)]), Err(Refusal::Baseless(100)));
-        assert_eq!(after.after(&[Op::SetAside(50)]), Err(Refusal::Baseless(100)));
+        assert_eq!(after.after(&[Op::KeepDivergentSuffix(50)]), Err(Refusal::Baseless(100)));
         assert_eq!(after.after(&[Op::Truncate(0), append(0, 1)]), Ok(LogBounds { cuts: 2, ..extent(1, 0) }));
     }
 
@@ -213,10 +214,10 @@ mod tests {
 
     #[test]
     fn what_is_set_aside_leaves_the_log_and_is_counted() {
-        let aside = extent(9, 6).after(&[Op::SetAside(7)]).unwrap();
-        assert_eq!(aside, LogBounds { fork: Some(7), aside: 2, ..extent(7, 6) });
-        assert_eq!(aside.after(&[append(7, 1), Op::DropAside]), Ok(extent(8, 6)));
-        assert_eq!(extent(9, 6).after(&[Op::SetAside(10)]), Err(Refusal::Gap { given: 11, last: 9 }));
+        let divergent_suffix = extent(9, 6).after(&[Op::KeepDivergentSuffix(7)]).unwrap();
+        assert_eq!(divergent_suffix, LogBounds { fork: Some(7), divergent_suffix: 2, ..extent(7, 6) });
+        assert_eq!(divergent_suffix.after(&[append(7, 1), Op::DropDivergentSuffix]), Ok(extent(8, 6)));
+        assert_eq!(extent(9, 6).after(&[Op::KeepDivergentSuffix(10)]), Err(Refusal::Gap { given: 11, last: 9 }));
     }
 
     #[test]

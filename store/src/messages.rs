@@ -13,7 +13,7 @@ use std::ops::Range;
 use bytes::Bytes;
 use chat::{Annotation, StoredAuthor};
 use group::service::RecordedRun;
-use group::{HistoryError, Line, Message, Page, TextFilter, Timestamp, extension};
+use group::{HistoryError, Line, Message, Page, TextFilter, Timestamp, layer};
 use history::{Entry, Index, MessageId};
 use rusqlite::{Connection, OptionalExtension as _, params};
 
@@ -148,7 +148,7 @@ fn authors(connection: &Connection) -> columns::Result<Vec<StoredAuthor>> {
 }
 
 fn is_by_user(row: &Row) -> bool {
-    matches!(row.decode().as_deref(), Ok(Entry::Line(say)) if say.author.is_some_and(|it| it.is_user()))
+    matches!(row.decode().as_deref(), Ok(Entry::Record(record)) if record.author.is_some_and(|it| it.is_user()))
 }
 
 /// Returns the first index from `from` on whose message was sent at or after `time`, but skips no undecided entry.
@@ -180,7 +180,7 @@ pub(super) fn annotations(
     let mut found = BTreeMap::new();
     for message in messages.into_iter().filter(|message| message.number > 0) {
         if let Some(body) = envelope(connection, MessageId { number: message.number - 1, ..message })?
-            && let Some((tag, content)) = extension::annotation(&body)
+            && let Some((tag, content)) = layer::annotation(&body)
             && let Some(annotation) = Annotation::decode(tag, content)
         {
             found.insert(message, annotation);
@@ -203,9 +203,9 @@ fn envelope(connection: &Connection, id: MessageId) -> columns::Result<Option<By
     let mut statement = connection.prepare_cached(&format!("SELECT {ENTRY} FROM entries WHERE {IS_ANNOTATION}"))?;
     let key = [&id.session.uuid().as_bytes()[..], &id.number.to_be_bytes()].concat();
     if let Some(row) = statement.query([key])?.next()?
-        && let Ok(Entry::Line(say)) = columns::entry(row)?.decode().as_deref()
+        && let Ok(Entry::Record(record)) = columns::entry(row)?.decode().as_deref()
     {
-        return Ok(Some(say.body.clone()));
+        return Ok(Some(record.body.clone()));
     }
     Ok(None)
 }

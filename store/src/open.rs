@@ -20,8 +20,8 @@ use std::path::Path;
 use bytes::Bytes;
 use chat::Record;
 use group::Recovered;
-use group::service::{Charter, Level, WitnessRecord};
-use history::{Durable, Entries, Gaps, Say, Write, hand_over};
+use group::service::{InitialConfig, Level, WitnessRecord};
+use history::{Durable, Entries, Gaps, LogRecord, Write, hand_over};
 use overlay::{Address, Incarnation, PeerId};
 use rusqlite::config::DbConfig;
 use rusqlite::{Connection, OptionalExtension as _};
@@ -38,7 +38,7 @@ use super::log_bounds::LogBounds;
 use super::quarantine;
 use super::schema;
 use super::{
-    archive, backup, charter, identity, inherited, lineage, names, observers, origin, records, salvage, upgrade,
+    archive, backup, identity, inherited, initial_config, lineage, names, observers, origin, records, salvage, upgrade,
     vacuum, witness,
 };
 use crate::lock::{DirectoryLock, LockError};
@@ -59,7 +59,7 @@ pub struct Found {
     /// The indexes up to `first` whose messages the disk lacks.
     pub gaps: Gaps,
     /// The unconfirmed lines.
-    pub pool: Vec<Say>,
+    pub pool: Vec<LogRecord>,
     /// The members of the group at the last run.
     pub roster: Option<Bytes>,
     /// The addresses of the members.
@@ -74,7 +74,7 @@ pub(super) struct Unlocked {
     pub(super) mark: HighWaterFile,
     pub(super) found: Found,
     pub(super) recovered: Recovered,
-    pub(super) charter: Option<Charter>,
+    pub(super) initial_config: Option<InitialConfig>,
     pub(super) level: Level,
 }
 
@@ -102,9 +102,9 @@ pub(super) fn open(directory: &Path) -> Result<Unlocked, Unusable> {
     let (mut database, found) = load(&files).map_err(explain)?;
     let mut recovered = recovered(&database).map_err(explain)?;
     recovered.has_damaged_store = !quarantine::stores(&files).is_empty();
-    let charter = charter::read(&database.connection).map_err(|error| explain(error.into()))?;
-    let level = charter::level(&database.connection).map_err(|error| explain(error.into()))?;
-    database.policy.keeps_snapshots = charter.is_some();
+    let initial_config = initial_config::read(&database.connection).map_err(|error| explain(error.into()))?;
+    let level = initial_config::level(&database.connection).map_err(|error| explain(error.into()))?;
+    database.policy.keeps_snapshots = initial_config.is_some();
     let mark =
         HighWaterFile::open(&files.mark(), HighWater { id: found.identity.id(), commits: database.log.commits })?;
     if recovered.witness.is_none() {
@@ -114,7 +114,7 @@ pub(super) fn open(directory: &Path) -> Result<Unlocked, Unusable> {
         witness::write(&database.connection, record)?;
         database.checkpoint()?;
     }
-    Ok(Unlocked { files, lock, database, mark, found, recovered, charter, level })
+    Ok(Unlocked { files, lock, database, mark, found, recovered, initial_config, level })
 }
 
 /// Returns true if there is a database. Deletes an empty file, which SQLite would take for a new one.
@@ -266,7 +266,7 @@ struct Checked {
     log: Log,
     displaced: Ledger,
     durable: Durable<PeerId>,
-    pool: Vec<Say>,
+    pool: Vec<LogRecord>,
     roster: Option<Bytes>,
     id: PeerId,
     /// The number of the run that begins.
@@ -428,8 +428,8 @@ fn check_mark(mark: Option<HighWater>, id: PeerId, commits: u64) -> Result<(), T
 
 /// Reads all entries after the latest snapshot one by one, because the member is responsible for them.
 fn load_log(connection: &Connection, log: &mut Log) -> Result<Durable<PeerId>, Trouble> {
-    let mut snapshots = columns::snapshots(connection, log.regime)?;
-    let LogBounds { last, decided, base, fork, aside, .. } = log.bounds;
+    let mut snapshots = columns::snapshots(connection, log.history_id)?;
+    let LogBounds { last, decided, base, fork, divergent_suffix, .. } = log.bounds;
     if base > 0 && snapshots.first().is_none_or(|first| first.index != base) {
         return Err(Trouble::Damaged(format!("the snapshot at {base} is lost")));
     }
@@ -439,14 +439,19 @@ fn load_log(connection: &Connection, log: &mut Log) -> Result<Durable<PeerId>, T
     Ok(Durable {
         promised: log.promised,
         accepted: log.accepted,
-        left: log.left,
+        abandoned: log.abandoned,
         // No write waits for the decided length, so the stored number may be old.
         decided: decided.max(folded),
         snapshot: snapshot.clone(),
         base: folded,
         entries: load_entries(connection, "entries", folded, last)?,
         fork,
-        aside: load_entries(connection, "aside", fork.unwrap_or(0), fork.unwrap_or(0).saturating_add(aside))?,
+        divergent_suffix: load_entries(
+            connection,
+            "aside",
+            fork.unwrap_or(0),
+            fork.unwrap_or(0).saturating_add(divergent_suffix),
+        )?,
         start: snapshot,
     })
 }

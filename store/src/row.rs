@@ -34,8 +34,8 @@ impl Row {
     pub(super) fn new(index: Index, entry: &Entry<PeerId>) -> Result<Self, DecodeError> {
         let bytes = overlay::encode(entry)?.into();
         let (kind, line) = match entry {
-            Entry::Line(say) => match Body::read(say) {
-                Some((from_id, Body::Line(line))) => ("line", Some(message(say.id, from_id, line))),
+            Entry::Record(record) => match Body::read(record) {
+                Some((from_id, Body::Line(line))) => ("line", Some(message(record.id, from_id, line))),
                 Some((_, Body::Entry { .. })) => ("entry", None),
                 Some((_, Body::Open { .. })) => ("proposal", None),
                 Some((_, Body::Vote { .. })) => ("vote", None),
@@ -74,7 +74,7 @@ fn message(id: MessageId, from_id: PeerId, line: Line) -> Message {
 
 #[cfg(test)]
 mod tests {
-    use history::{Say, Session};
+    use history::{LogRecord, Session};
     use uuid::Uuid;
 
     use super::*;
@@ -83,7 +83,7 @@ mod tests {
     fn a_line_that_cannot_be_read_is_kept_without_its_text() {
         let id = MessageId { session: Session::new(Uuid::from_u128(7)), number: 1 };
         let body = Bytes::from_static(b"of a later version");
-        let entry = Entry::Line(Say { id, lamport: 2, after: None, heads: vec![id], body, author: None });
+        let entry = Entry::Record(LogRecord { id, lamport: 2, after: None, heads: vec![id], body, author: None });
         let row = Row::new(Index::FIRST, &entry).unwrap();
         assert_eq!((row.kind.as_str(), &row.line), ("line", &None));
         assert_eq!(*row.decode().unwrap(), entry);

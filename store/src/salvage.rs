@@ -21,7 +21,7 @@ use super::{quarantine, records, schema};
 /// Returns true if the latest configuration has no voter but this member.
 pub(super) fn is_sole_voter(connection: &Connection) -> columns::Result<bool> {
     let (id, _) = columns::identity(connection)?;
-    let snapshot = columns::snapshots(connection, columns::log(connection)?.regime)?.pop();
+    let snapshot = columns::snapshots(connection, columns::log(connection)?.history_id)?.pop();
     let sql = format!("SELECT {ENTRY} FROM entries WHERE idx > ? ORDER BY idx");
     let entries = columns::entries(connection, &sql, snapshot.as_ref().map_or(0, |it| it.index), |_| true)?;
     let mut voters = snapshot.map(|snapshot| snapshot.config.voters);

@@ -30,10 +30,11 @@ pub(super) const STEPS: &[&str] = &[
     include_str!("schema/4.sql"),
 ];
 
-/// The version of a store with a charter, and the step to it. Other stores keep the version of the last of [`STEPS`].
-pub(super) const CHARTERED: (i64, &str) = (5, include_str!("schema/5.sql"));
+/// The version of a store with an initial configuration, and the step to it. Other stores keep the version of the last
+/// of [`STEPS`].
+pub(super) const CONFIGURED: (i64, &str) = (5, include_str!("schema/5.sql"));
 
-/// The version of a store whose log has reached level 2 of the group's rules. Its tables are those of [`CHARTERED`].
+/// The version of a store whose log has reached level 2 of the group's rules. Its tables are those of [`CONFIGURED`].
 pub(super) const LEVEL_2: i64 = 6;
 
 /// The same for level 3.
@@ -42,12 +43,12 @@ pub(super) const LEVEL_3: i64 = 7;
 /// The same for level 4.
 pub(super) const LEVEL_4: i64 = 8;
 
-/// The version of a store without a charter at level 4. Its tables are those of [`STEPS`]. With the same number as
-/// [`LEVEL_4`], a store that has lost its charter would pass for one that never had any.
-pub(super) const UNCHARTERED_LEVEL_4: i64 = 9;
+/// The version of a store without an initial configuration at level 4. Its tables are those of [`STEPS`]. With the same
+/// number as [`LEVEL_4`], a store that has lost its initial configuration would pass for one that never had any.
+pub(super) const LEVEL_4_WITHOUT_FIXED_VOTERS: i64 = 9;
 
 /// The latest version that this program knows.
-pub(super) const LATEST: i64 = UNCHARTERED_LEVEL_4;
+pub(super) const LATEST: i64 = LEVEL_4_WITHOUT_FIXED_VOTERS;
 
 /// The tables that need no new version.
 pub(super) const ADDITIONS: &str = include_str!("schema/additions.sql");
@@ -123,9 +124,9 @@ pub(super) fn version(connection: &Connection) -> Result<i64> {
     connection.pragma_query_value(None, "user_version", |row| row.get(0))
 }
 
-/// Returns true if the version of the tables is that of a store with a charter.
-pub(super) fn is_chartered(connection: &Connection) -> Result<bool> {
-    Ok((CHARTERED.0..=LEVEL_4).contains(&version(connection)?))
+/// Returns true if the version of the tables is that of a store with an initial configuration.
+pub(super) fn has_initial_config(connection: &Connection) -> Result<bool> {
+    Ok((CONFIGURED.0..=LEVEL_4).contains(&version(connection)?))
 }
 
 /// Returns the mark of the program that owns the database; 0 if there is none.
@@ -151,7 +152,7 @@ pub(super) fn migrate<T, E: From<rusqlite::Error>>(
     for step in steps.iter().skip(from) {
         transaction.execute_batch(step)?;
     }
-    // A charter or a level may have raised the version beyond the last step, and it must not fall.
+    // An initial configuration or a level may have raised the version beyond the last step, and it must not fall.
     transaction.pragma_update(None, "user_version", Unsigned(steps.len().max(from) as u64))?;
     transaction.pragma_update(None, "application_id", APPLICATION_ID)?;
     let filled = fill(&transaction)?;

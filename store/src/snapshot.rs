@@ -11,7 +11,7 @@
 //! The application's state is not included, because it has a column of its own.
 
 use bytes::Bytes;
-use history::{Applied, Config, Lineage, Regime, RunningHash, SessionRow, Snapshot};
+use history::{Applied, Config, HistoryId, Lineage, RunningHash, SessionRow, Snapshot};
 use overlay::{DecodeError, PeerId};
 
 /// The most sessions in one piece, at 40 bytes each.
@@ -37,10 +37,14 @@ pub(super) fn encode(snapshot: &Snapshot<PeerId>) -> Result<Vec<u8>, DecodeError
     Ok(bytes)
 }
 
-/// Decodes a snapshot. Returns `None` if the bytes are invalid. If they do not name the history, `regime` is that
+/// Decodes a snapshot. Returns `None` if the bytes are invalid. If they do not name the history, `history_id` is that
 /// history.
-pub(super) fn decode(mut bytes: &[u8], state: Bytes, regime: Option<Regime<PeerId>>) -> Option<Snapshot<PeerId>> {
-    let (index, hash, config, config_index, floor, count, lineage) = head(pop(&mut bytes)?, regime)?;
+pub(super) fn decode(
+    mut bytes: &[u8],
+    state: Bytes,
+    history_id: Option<HistoryId<PeerId>>,
+) -> Option<Snapshot<PeerId>> {
+    let (index, hash, config, config_index, floor, count, lineage) = head(pop(&mut bytes)?, history_id)?;
     let mut rows = Vec::new();
     while !bytes.is_empty() {
         rows.extend(overlay::decode::<Vec<SessionRow>>(pop(&mut bytes)?).ok()?);
@@ -52,15 +56,15 @@ pub(super) fn decode(mut bytes: &[u8], state: Bytes, regime: Option<Regime<PeerI
 }
 
 /// Decodes the first piece, in its present form or in that of older versions.
-fn head(bytes: &[u8], regime: Option<Regime<PeerId>>) -> Option<Head> {
+fn head(bytes: &[u8], history_id: Option<HistoryId<PeerId>>) -> Option<Head> {
     if let Ok(head) = overlay::decode::<Head>(bytes) {
         return Some(head);
     }
     let (index, hash, config, config_index, floor, count): OldHead = overlay::decode(bytes).ok()?;
-    let regime = regime?;
+    let history_id = history_id?;
     // A founder's history (number 0) covers the log from its first place on.
-    let from = if regime.number == 0 { 1 } else { index };
-    Some((index, hash, config, config_index, floor, count, Lineage::known_from(from, regime)))
+    let from = if history_id.number == 0 { 1 } else { index };
+    Some((index, hash, config, config_index, floor, count, Lineage::known_from(from, history_id)))
 }
 
 fn push(bytes: &mut Vec<u8>, piece: &[u8]) {
@@ -79,7 +83,7 @@ fn pop<'a>(bytes: &mut &'a [u8]) -> Option<&'a [u8]> {
 
 #[cfg(test)]
 mod tests {
-    use history::{MAX_APPLIED_SESSIONS, MessageId, Say, Session};
+    use history::{LogRecord, MAX_APPLIED_SESSIONS, MessageId, Session};
     use uuid::Uuid;
 
     use super::*;
@@ -90,13 +94,13 @@ mod tests {
         for index in 1..=sessions {
             let id = MessageId { session: Session::new(Uuid::from_u128(u128::from(index * 7919 % 65_537))), number: 0 };
             applied.apply(
-                &Say { id, lamport: index, after: None, heads: vec![], body: Bytes::new(), author: None },
+                &LogRecord { id, lamport: index, after: None, heads: vec![], body: Bytes::new(), author: None },
                 index,
             );
         }
         let config = Config { voters: vec![peer], tie_breaker: peer, fork: None };
         let state = Bytes::from_static(b"of a program");
-        let (hash, lineage) = (RunningHash::default(), Lineage::known_from(1, Regime::founded(peer)));
+        let (hash, lineage) = (RunningHash::default(), Lineage::known_from(1, HistoryId::founded(peer)));
         Snapshot { index: sessions, hash, lineage, config, config_index: 1, applied, state }
     }
 
@@ -126,6 +130,6 @@ mod tests {
         let head = (index, hash, config, config_index, applied.floor(), rows.len() as u64);
         push(&mut bytes, &overlay::encode(&head).unwrap());
         push(&mut bytes, &overlay::encode(&rows).unwrap());
-        assert!(decode(&bytes, state.clone(), lineage.regime()).unwrap() == snapshot);
+        assert!(decode(&bytes, state.clone(), lineage.history_id()).unwrap() == snapshot);
     }
 }

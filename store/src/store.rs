@@ -22,9 +22,9 @@ use async_channel::Receiver;
 use chat::{Annotation, ArchivePage, Record};
 use futures::FutureExt as _;
 use group::fitness::DiskSample;
-use group::service::{Charter, Level};
+use group::service::{InitialConfig, Level};
 use group::{Displaced, HistoryError, Line, Name, Page, Pattern, Recovered};
-use history::{Entries, Entry, Gaps, Index, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MessageId, Say, Session};
+use history::{Entries, Entry, Gaps, Index, LogRecord, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MessageId, Session};
 use overlay::PeerId;
 
 use super::audit::{AuditReport, Audits, Subject};
@@ -58,7 +58,7 @@ const MAX_EVENTS: usize = 1024;
 pub struct Store {
     pub(super) queue: Arc<Queue>,
     recovered: Recovered,
-    charter: Option<Charter>,
+    initial_config: Option<InitialConfig>,
     level: Level,
     reader: Worker<Reader>,
     searcher: Worker<Searcher>,
@@ -107,7 +107,7 @@ impl Store {
     }
 
     fn begin(directory: &Path) -> Result<Opened, Unusable> {
-        let Unlocked { files, lock, database, mark, found, recovered, charter, level } = open::open(directory)?;
+        let Unlocked { files, lock, database, mark, found, recovered, initial_config, level } = open::open(directory)?;
         let footing = Footing::new(&files);
         let no_thread = |_| Unusable::Short(Shortage::Threads);
         let connect = || schema::connect_to_read(&files.history());
@@ -165,7 +165,7 @@ impl Store {
             searcher: Worker::start("store-search", searcher, ending.clone(), open).map_err(no_thread)?,
             queue,
             recovered,
-            charter,
+            initial_config,
             level,
             ending,
             ended,
@@ -242,9 +242,9 @@ impl Store {
         self.level
     }
 
-    /// Returns the charter that the store held when it was opened.
-    pub fn charter(&self) -> Option<&Charter> {
-        self.charter.as_ref()
+    /// Returns the initial configuration that the store held when it was opened.
+    pub fn initial_config(&self) -> Option<&InitialConfig> {
+        self.initial_config.as_ref()
     }
 
     /// Returns the work beside the log's batches, such as storing the group's records and deleting old entries.
@@ -346,7 +346,7 @@ impl Store {
     pub fn displaced_after(
         &self,
         after: Option<(u64, Session)>,
-    ) -> impl Future<Output = Result<Vec<Say>, HistoryError>> + Send + use<> {
+    ) -> impl Future<Output = Result<Vec<LogRecord>, HistoryError>> + Send + use<> {
         self.reader.ask(move |reader| reader.damage.note(displaced::page(&reader.connection, after)))
     }
 

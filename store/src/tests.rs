@@ -25,8 +25,8 @@ use async_channel::Receiver;
 use bytes::Bytes;
 use group::{HistoryError, Page, Timestamp};
 use history::{
-    Applied, Ballot, Config, Entry, Index, Lineage, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MessageId, Op, Regime,
-    RunningHash, Say, Session, Snapshot, Write,
+    Applied, Ballot, Config, Entry, HistoryId, Index, Lineage, LogRecord, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES,
+    MessageId, Op, RunningHash, Session, Snapshot, Write,
 };
 use overlay::PeerId;
 use transport::runtime;
@@ -57,7 +57,7 @@ fn said(place: u64, text: &str) -> Arc<Entry<PeerId>> {
 /// Creates an entry with a line as earlier versions wrote it: the body begins with the author.
 fn said_with(id: MessageId, sent_at: Timestamp, text: &str) -> Arc<Entry<PeerId>> {
     let body = overlay::encode(&(0_u32, peer(), "ann", sent_at, text)).unwrap().into();
-    Arc::new(Entry::Line(Say { id, lamport: 8, after: None, heads: Vec::new(), body, author: None }))
+    Arc::new(Entry::Record(LogRecord { id, lamport: 8, after: None, heads: Vec::new(), body, author: None }))
 }
 
 /// Creates an entry without a line.
@@ -79,23 +79,23 @@ fn lines(ticket: u64, from: u64, texts: &[&str]) -> Batch {
     batch(ticket, vec![append(from, texts), Op::Decided(from - 1 + texts.len() as u64)])
 }
 
-fn waiting(number: u64) -> Say {
+fn waiting(number: u64) -> LogRecord {
     let body = Bytes::from_static(b"waiting");
-    Say { id: message_id(number), lamport: number, after: None, heads: vec![message_id(1)], body, author: None }
+    LogRecord { id: message_id(number), lamport: number, after: None, heads: vec![message_id(1)], body, author: None }
 }
 
 fn ballot(round: u64) -> Ballot<PeerId> {
-    Ballot { regime: Regime::founded(peer()), round, peer: peer() }
+    Ballot { history_id: HistoryId::founded(peer()), round, peer: peer() }
 }
 
 fn snapshot(index: u64) -> Box<Snapshot<PeerId>> {
     let config = Config { voters: vec![peer()], tie_breaker: peer(), fork: None };
     let mut applied = Applied::default();
-    applied.apply(&Say { id: MessageId { number: 0, ..message_id(0) }, ..waiting(index) }, index);
+    applied.apply(&LogRecord { id: MessageId { number: 0, ..message_id(0) }, ..waiting(index) }, index);
     Box::new(Snapshot {
         index,
         hash: RunningHash::default(),
-        lineage: Lineage::known_from(1, Regime::founded(peer())),
+        lineage: Lineage::known_from(1, HistoryId::founded(peer())),
         config,
         config_index: 1,
         applied,

@@ -10,15 +10,15 @@
 use group::service::UpgradeRecord;
 use rusqlite::{Connection, OptionalExtension as _, params};
 
-use super::charter;
 use super::columns::{self, Sum, Unread};
+use super::initial_config;
 
 /// Writes the record. At level 4, that makes earlier releases refuse the store.
 pub(super) fn write(connection: &Connection, record: &UpgradeRecord) -> rusqlite::Result<()> {
     let bytes = overlay::encode(record).expect("two thousand names fit a message");
     let sum = Sum::new().bytes(&bytes).finish();
     connection.execute("INSERT OR REPLACE INTO upgrade VALUES (1, ?, ?)", params![bytes, sum])?;
-    charter::raise_level(connection, record.level)
+    initial_config::raise_level(connection, record.level)
 }
 
 /// Returns `None` if no record has been stored.

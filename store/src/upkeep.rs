@@ -10,7 +10,7 @@
 
 use futures::FutureExt as _;
 use group::HistoryError;
-use group::service::{Charter, Origin, UpgradeRecord, WitnessRecord};
+use group::service::{InitialConfig, Origin, UpgradeRecord, WitnessRecord};
 use history::{Entries, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, Snapshot};
 use overlay::{Incarnation, PeerId};
 
@@ -41,10 +41,13 @@ pub enum Continuation {
 }
 
 impl Upkeep<'_> {
-    /// Writes the charter, which names the founders of a group with fixed voters. From then on, version 0.1.0 refuses
-    /// the directory.
-    pub fn save_charter(self, charter: Charter) -> impl Future<Output = Option<u64>> + Send + use<> {
-        self.write(Chore::Charter(charter))
+    /// Writes the initial configuration, which names the founders of a group with fixed voters. From then on, version
+    /// 0.1.0 refuses the directory.
+    pub fn save_initial_config(
+        self,
+        initial_config: InitialConfig,
+    ) -> impl Future<Output = Option<u64>> + Send + use<> {
+        self.write(Chore::InitialConfig(initial_config))
     }
 
     /// Writes the origin, which tells a restored group without fixed voters from its original.

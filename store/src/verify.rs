@@ -9,7 +9,7 @@
 use rusqlite::Connection;
 
 use super::columns::{self, ENTRY, Result, Unread};
-use super::{archive, charter, origin, records, schema, unsigned, upgrade};
+use super::{archive, initial_config, origin, records, schema, unsigned, upgrade};
 
 /// The weight of the entries that are checked in one step.
 const STEP_BYTES: usize = 1 << 20;
@@ -29,13 +29,13 @@ pub(super) fn all(connection: &Connection) -> Result<()> {
 pub(super) fn beside_entries(connection: &Connection) -> Result<()> {
     let log = columns::log(connection)?;
     archive::check_gaps(connection)?;
-    charter::read(connection)?;
+    initial_config::read(connection)?;
     origin::read(connection)?;
     upgrade::read(connection)?;
     columns::roster(connection)?;
     records::check(connection)?;
     each_row(connection, "SELECT idx FROM snapshot", |row| {
-        columns::snapshots_at(connection, &unsigned::first(row)?.to_string(), log.regime)
+        columns::snapshots_at(connection, &unsigned::first(row)?.to_string(), log.history_id)
     })?;
     each_row(connection, &format!("SELECT {ENTRY} FROM aside"), columns::entry)?;
     for table in ["pool", "displaced"] {

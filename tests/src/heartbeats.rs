@@ -82,7 +82,7 @@ async fn measure(group: String, member: Address, asked: &Receiver<()>, answer: &
     mesh.add_seed(member);
     let (mut last, mut longest) = (None, Duration::ZERO);
     loop {
-        while state.poll_extension().is_some() {}
+        while state.poll_layer_input().is_some() {}
         while let Some(output) = state.poll_output() {
             carry_out(output, &mesh);
         }

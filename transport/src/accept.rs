@@ -19,7 +19,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures::future::{Either, select};
-use overlay::{DialError, LEVEL_2_VERSION, PROTOCOL_VERSION, Patience, Refusal};
+use overlay::{AdaptiveTimeout, DialError, LEVEL_2_VERSION, PROTOCOL_VERSION, Refusal};
 use tracing::debug;
 
 use crate::clock;
@@ -82,7 +82,7 @@ async fn welcome(shared: &Arc<Shared>, stream: TcpStream, from: SocketAddr, toke
         }
     };
     // What was proved may be a ticket, or a secret that has been dropped since. Neither earns a link.
-    let has_group_secret = lock(&shared.door).is_of_group(handshaken.wire.channel.secret);
+    let has_group_secret = lock(&shared.handshake_filter).is_of_group(handshaken.wire.channel.secret);
     if !has_group_secret {
         return redeem(shared, handshaken, other("")).await;
     }
@@ -92,7 +92,7 @@ async fn welcome(shared: &Arc<Shared>, stream: TcpStream, from: SocketAddr, toke
     let peer = info.id;
     let name = info.name.clone();
     // A removed member is told of its removal instead, so that it stops.
-    let is_admitted = lock(&shared.door).keys().admits(peer, handshaken.wire.channel.secret);
+    let is_admitted = lock(&shared.handshake_filter).keys().admits(peer, handshaken.wire.channel.secret);
     if !is_admitted && shared.with_peering(|peering, _| peering.ban_of(peer)).is_none() {
         other(&name).rejected(Refusal::NotOnRoll);
         let refused = handshake::refuse(handshaken.wire, &shared.local, Refusal::NotOnRoll, None);
@@ -100,9 +100,9 @@ async fn welcome(shared: &Arc<Shared>, stream: TcpStream, from: SocketAddr, toke
         return;
     }
     // The handshake so far is the only measure of the round trip. A slow peer gets extra time by that measure.
-    let patience = Patience::for_round_trip(began.elapsed(), shared.timeout);
-    let usual = shared.beat.patience(shared.timeout).min(STRANGER_TIMEOUT.saturating_sub(began.elapsed()));
-    let limit = usual + (patience - shared.timeout);
+    let adaptive_timeout = AdaptiveTimeout::for_round_trip(began.elapsed(), shared.timeout);
+    let usual = shared.beat.adaptive_timeout(shared.timeout).min(STRANGER_TIMEOUT.saturating_sub(began.elapsed()));
+    let limit = usual + (adaptive_timeout - shared.timeout);
     let (verdict, ban) =
         shared.update_peering(|peering, now| (peering.handle_hello(info, expected, token, now), peering.ban_of(peer)));
     if let Err(refusal) = verdict {
@@ -120,10 +120,10 @@ async fn welcome(shared: &Arc<Shared>, stream: TcpStream, from: SocketAddr, toke
     // Linked members dial each other now and then, to learn whether they could. Such a *probe* ends as a duplicate,
     // which is not worth a line in the connection log.
     let is_probe = shared.link(peer).is_some();
-    let secrets = lock(&shared.door).secrets().clone();
+    let secrets = lock(&shared.handshake_filter).secrets().clone();
     let consent = runtime::timeout(limit, handshake::consent(handshaken, &shared.local, &secrets)).await;
     match consent.unwrap_or(Err(DialError::TimedOut)) {
-        Ok(handshaken) => shared.handle_up(handshaken, token, patience),
+        Ok(handshaken) => shared.handle_up(handshaken, token, adaptive_timeout),
         Err(error) => {
             shared.update_peering(|peering, _| peering.handle_withdrawal(peer, token));
             debug!(%peer, %error, "the dialler decided otherwise");
@@ -138,7 +138,7 @@ async fn welcome(shared: &Arc<Shared>, stream: TcpStream, from: SocketAddr, toke
 /// before, so that nobody else can use it, even after a crash. The same bearer may ask again.
 async fn redeem(shared: &Shared, handshaken: Handshaken, other: OtherEnd<'_>) {
     let Handshaken { wire, hello, .. } = handshaken;
-    let redeemed = lock(&shared.door).redeem(wire.channel.secret, hello.peer.id, clock::now());
+    let redeemed = lock(&shared.handshake_filter).redeem(wire.channel.secret, hello.peer.id, clock::now());
     let saved = if redeemed.is_ok() { shared.next_save() } else { None };
     // This signal causes the save, so it comes after the bearer has joined those who wait for it.
     shared.tickets_changed.give();
@@ -163,8 +163,8 @@ async fn redeem(shared: &Shared, handshaken: Handshaken, other: OtherEnd<'_>) {
 
 /// Lets a stranger prove the group's secret, and then who it is.
 async fn greet(shared: &Shared, stream: TcpStream, token: u64) -> Result<Handshaken, Rejection> {
-    let first = handshake::first_flight(&stream, &shared.local, &shared.door).await?;
-    handshake::turn(&shared.door).await;
+    let first = handshake::first_flight(&stream, &shared.local, &shared.handshake_filter).await?;
+    handshake::turn(&shared.handshake_filter).await;
     shared.greeted(token);
     handshake::answer(stream, first, &shared.local).await
 }

@@ -14,7 +14,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures::future::{Either, select};
-use overlay::{Action, Connection, DialError, DialFailure, MAX_PATIENCE, Patience, PeerId, Refusal};
+use overlay::{Action, AdaptiveTimeout, Connection, DialError, DialFailure, MAX_TIMEOUT_FACTOR, PeerId, Refusal};
 use tracing::debug;
 
 use crate::connection_log::OtherEnd;
@@ -25,7 +25,7 @@ use crate::shared::{DueDials, Shared};
 
 /// How many times as long as the TCP connection the handshake may take. The peer that accepted the connection is there,
 /// but may have many others to answer first.
-const PATIENCE: u32 = 4;
+const MAX_TIMEOUTS: u32 = 4;
 
 /// Dials whenever a dial is due, until the mesh is closed.
 pub(crate) async fn dial_all(shared: Arc<Shared>) {
@@ -83,9 +83,9 @@ async fn connect(shared: &Arc<Shared>, connection: &Connection) -> Result<PeerId
         None => return Err((DialError::TimedOut, None)),
     };
     // Connecting took one round trip, which is the first measure of how slow this link is.
-    let patience = Patience::for_round_trip(began.elapsed(), shared.timeout);
-    let handshake_limit = (connect_limit * PATIENCE).clamp(patience, shared.timeout * MAX_PATIENCE);
-    let greeted = runtime::timeout(handshake_limit, greet(shared, stream, expected, patience)).await;
+    let adaptive_timeout = AdaptiveTimeout::for_round_trip(began.elapsed(), shared.timeout);
+    let handshake_limit = (connect_limit * MAX_TIMEOUTS).clamp(adaptive_timeout, shared.timeout * MAX_TIMEOUT_FACTOR);
+    let greeted = runtime::timeout(handshake_limit, greet(shared, stream, expected, adaptive_timeout)).await;
     greeted.unwrap_or(Err((DialError::TimedOut, None)))
 }
 
@@ -95,7 +95,7 @@ async fn greet(
     shared: &Arc<Shared>,
     stream: TcpStream,
     expected: Option<PeerId>,
-    patience: Duration,
+    adaptive_timeout: Duration,
 ) -> Result<PeerId, DialFailure> {
     runtime::prepare(&stream);
     let own_end = stream.local_addr().ok();
@@ -113,7 +113,7 @@ async fn greet(
         handshake::refuse(handshaken.wire, &shared.local, refusal, None).await;
         return Err((DialError::Excluded, Some(peer)));
     }
-    if !lock(&shared.door).keys().admits(peer, handshaken.wire.channel.secret) {
+    if !lock(&shared.handshake_filter).keys().admits(peer, handshaken.wire.channel.secret) {
         handshake::refuse(handshaken.wire, &shared.local, Refusal::NotOnRoll, None).await;
         return Err((DialError::Excluded, Some(peer)));
     }
@@ -122,7 +122,7 @@ async fn greet(
         handshake::refuse(handshaken.wire, &shared.local, Refusal::Unexpected, None).await;
         return Err((DialError::Refused(Refusal::Unexpected), Some(peer)));
     }
-    match shared.handle_consent(handshaken, patience) {
+    match shared.handle_consent(handshaken, adaptive_timeout) {
         None => shared.check_advertised(own_end),
         Some(handshaken) => {
             debug!(%peer, "another connection to this peer stays");
@@ -135,8 +135,8 @@ async fn greet(
 /// Makes the handshake. If the other end does not know the pass, this dials again with the group's secret.
 async fn introduce(shared: &Shared, stream: TcpStream, expected: Option<PeerId>) -> Result<Handshaken, DialFailure> {
     let to = stream.peer_addr().ok();
-    let secrets = lock(&shared.door).secrets().clone();
-    let proofs = lock(&shared.door).keys().for_dialling();
+    let secrets = lock(&shared.handshake_filter).secrets().clone();
+    let proofs = lock(&shared.handshake_filter).keys().for_dialling();
     let mut greeted = handshake::introduce(stream, &shared.local, &proofs[0], &secrets, expected).await;
     if matches!(greeted, Err((DialError::NotLetIn, _)))
         && let Some(proof) = proofs.get(1)
@@ -148,7 +148,7 @@ async fn introduce(shared: &Shared, stream: TcpStream, expected: Option<PeerId>)
     }
     match greeted {
         // A removed person has the group's secret too, and must not make this member believe that it is the removed one.
-        Err((DialError::Barred { .. }, Some(by))) if lock(&shared.door).keys().is_off_roll(by) => {
+        Err((DialError::Barred { .. }, Some(by))) if lock(&shared.handshake_filter).keys().is_off_roll(by) => {
             Err((DialError::Excluded, Some(by)))
         }
         other => other,

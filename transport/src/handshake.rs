@@ -13,7 +13,7 @@
 //! [`introduce`] is the dialler's side of the first three steps. A newcomer with a one-time invitation proves its
 //! *ticket* in place of the secret, and gets the secret in place of a hello ([`redeem`], [`hand_out`]).
 //!
-//! Nothing here has a time limit. The callers in `accept`, `dial` and `knock` set one. `docs/internals/links.md` has
+//! Nothing here has a time limit. The callers in `accept`, `dial` and `probe` set one. `docs/internals/links.md` has
 //! the bytes.
 
 use std::sync::Mutex;
@@ -29,8 +29,8 @@ use secure::{
 };
 
 use crate::control::{Control, HandedSecret, Hello};
-use crate::door::{Door, Stranger};
 use crate::frame::{Kind, push_frame};
+use crate::handshake_filter::{HandshakeFilter, Stranger};
 use crate::local::{LocalPeer, ids};
 use crate::lock::lock;
 use crate::runtime::{self, TcpStream};
@@ -68,7 +68,7 @@ impl From<DialError> for Rejection {
 pub(crate) async fn first_flight(
     stream: &TcpStream,
     local: &LocalPeer,
-    door: &Mutex<Door>,
+    handshake_filter: &Mutex<HandshakeFilter>,
 ) -> Result<FirstFlight, DialError> {
     let from = stream.peer_addr().ok().map(|from| from.ip());
     let preamble = match local.versions.read(&read(stream).await?, from) {
@@ -92,7 +92,7 @@ pub(crate) async fn first_flight(
         }
     };
     let flight = read(stream).await?;
-    let checked = lock(door).check(preamble, &flight, &local.group);
+    let checked = lock(handshake_filter).check(preamble, &flight, &local.group);
     match checked {
         Ok(first) => Ok(first),
         Err(Stranger::NotLetIn) => {
@@ -105,9 +105,9 @@ pub(crate) async fn first_flight(
 }
 
 /// Waits until this peer may answer one more first flight. Answers are costly, so their rate is limited.
-pub(crate) async fn turn(door: &Mutex<Door>) {
+pub(crate) async fn turn(handshake_filter: &Mutex<HandshakeFilter>) {
     loop {
-        let next = lock(door).poll_answer(Instant::now());
+        let next = lock(handshake_filter).poll_answer(Instant::now());
         let Some(next) = next else { return };
         runtime::sleep_until(next).await;
     }

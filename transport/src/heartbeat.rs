@@ -2,8 +2,8 @@
 //! both.
 //!
 //! By default each link is pinged every 250 ms (the *heartbeat*), and may go for a second (the *timeout*) without an
-//! answer. [`Heartbeat::patience`] lengthens that timeout in a large mesh and on a busy machine. `overlay::Liveness`
-//! lengthens it further for a single link that is slow.
+//! answer. [`Heartbeat::adaptive_timeout`] lengthens that timeout in a large mesh and on a busy machine.
+//! `overlay::Liveness` lengthens it further for a single link that is slow.
 //!
 //! # One rhythm
 //!
@@ -85,7 +85,7 @@ impl Heartbeat {
     }
 
     /// Returns how long a link may go without a proof of life. On an idle machine with a few links this is `timeout`.
-    pub(crate) fn patience(&self, timeout: Duration) -> Duration {
+    pub(crate) fn adaptive_timeout(&self, timeout: Duration) -> Duration {
         let is_settling = self.is_large.load(Ordering::Relaxed) && Instant::now() < self.settled_at;
         let least = if is_settling { SETTLING } else { Duration::ZERO };
         let for_size = self.stretch(timeout).max(least);
@@ -150,11 +150,11 @@ mod tests {
     #[test]
     fn a_member_that_lags_is_more_patient_with_others() {
         let (rhythm, timeout) = (Heartbeat::new(Duration::from_millis(250)), Duration::from_secs(1));
-        assert_eq!(rhythm.patience(timeout), timeout);
+        assert_eq!(rhythm.adaptive_timeout(timeout), timeout);
         rhythm.set_lag(Duration::from_millis(50));
-        assert_eq!(rhythm.patience(timeout), Duration::from_millis(1400));
+        assert_eq!(rhythm.adaptive_timeout(timeout), Duration::from_millis(1400));
         rhythm.set_lag(Duration::ZERO);
-        assert_eq!(rhythm.patience(timeout), timeout);
+        assert_eq!(rhythm.adaptive_timeout(timeout), timeout);
     }
 
     #[test]
@@ -163,10 +163,10 @@ mod tests {
         for (links, peers, new, old) in [(12, 12, 1, 1), (1, 99, 30, 1), (24, 24, 30, 2), (480, 480, 40, 40)] {
             rhythm.settled_at = Instant::now() + SETTLING;
             rhythm.set_size(links, peers);
-            assert_eq!(rhythm.patience(timeout), Duration::from_secs(new));
+            assert_eq!(rhythm.adaptive_timeout(timeout), Duration::from_secs(new));
             rhythm.settled_at = Instant::now();
             rhythm.set_size(links, peers);
-            assert_eq!(rhythm.patience(timeout), Duration::from_secs(old));
+            assert_eq!(rhythm.adaptive_timeout(timeout), Duration::from_secs(old));
         }
     }
 }

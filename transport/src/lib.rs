@@ -18,18 +18,18 @@
 //!
 //! - **The interface:** `mesh` has [`Mesh`], with `config`, `event` and `error`. `shared` is the state behind it.
 //! - **A message's way to the socket:** `mesh` takes it, `connection` picks the link, and `link` puts it into its
-//!   `queue`. The writer in `link` takes it from there to `pen`, which encrypts it and writes it to the socket.
-//!   `frame`, `chunks` and `batch` pack messages, and `congestion` tells senders to pause.
+//!   `queue`. The writer in `link` takes it from there to `record_writer`, which encrypts it and writes it to the
+//!   socket. `frame`, `chunks` and `batch` pack messages, and `congestion` tells senders to pause.
 //! - **Its way back:** `reader` decrypts it, `connection` delivers or forwards it, and `events` hands it to the
 //!   application. `relay` has the header of a message that travels through other peers.
 //! - **Heartbeats and their timeout:** `supervisor` pings the links and takes down the silent ones. `heartbeat` works
 //!   out the interval and the timeout, which `config` sets to 250 ms and 1 s by default. `overlay::Liveness` judges the
 //!   answers.
 //! - **Making a link:** `dial` or `accept`, then `handshake`, which sends the messages of `control` over a `wire`. Then
-//!   `shared` starts the link. `knock` makes a handshake without a link.
-//! - **Who gets in:** `door` checks the secret, `tickets` the one-time invitations, `versions` the release, and `local`
-//!   and `certificates` the identities. `strangers` bounds the connections that wait, and `renewal` replaces links when
-//!   the secret changes.
+//!   `shared` starts the link. `probe` makes a handshake without a link.
+//! - **Who gets in:** `handshake_filter` checks the secret, `tickets` the one-time invitations, `versions` the release,
+//!   and `local` and `certificates` the identities. `strangers` bounds the connections that wait, and `renewal`
+//!   replaces links when the secret changes.
 //! - **The machine:** [`runtime`] has tasks, timers and sockets, with `signal` and `lock` beside it. [`clock`],
 //!   `addresses` and `platform` ask the operating system. `tcp` serves clients that are no peers.
 //! - **Records:** `meter` counts the traffic, and `connection_log` logs the fate of each connection.
@@ -69,7 +69,6 @@ mod connection;
 mod connection_log;
 mod control;
 mod dial;
-mod door;
 mod error;
 mod event;
 mod events;
@@ -77,18 +76,19 @@ mod frame;
 #[cfg(any(test, fuzzing))]
 pub mod fuzz;
 mod handshake;
+mod handshake_filter;
 mod heartbeat;
 mod keys;
-mod knock;
 mod link;
 mod local;
 mod lock;
 mod mesh;
 mod meter;
-mod pen;
 mod platform;
+mod probe;
 mod queue;
 mod reader;
+mod record_writer;
 mod relay;
 mod renewal;
 mod rolls;
@@ -111,10 +111,10 @@ pub use crate::event::Event;
 pub use crate::events::Events;
 pub use crate::frame::PIECE_BYTES;
 pub use crate::keys::KeptRoll;
-pub use crate::knock::{knock, redeem};
 pub use crate::link::MAX_URGENT_BYTES;
 pub use crate::mesh::{LinkStatus, Mesh};
 pub use crate::meter::Traffic;
+pub use crate::probe::{probe, redeem};
 pub use crate::strangers::{Source, Strangers, oldest_of_crowd};
 pub use crate::tcp::{PlainListener, PlainStream, next_connection};
 pub use crate::tickets::{Ticket, TicketState};

@@ -4,11 +4,12 @@
 //!
 //! 1. One of the `send_*` methods puts it into the link's [`Queue`], and wakes the *writer*, the task in
 //!    [`Link::write`]. *Urgent* messages (elections, pings) overtake *bulk* (everything else) there.
-//! 2. The writer takes the next chunks of frames together with the [`Pen`], which encrypts them and writes them to the
-//!    socket. There is only one pen, because the encrypted records must stay in order.
+//! 2. The writer takes the next chunks of frames together with the [`RecordWriter`], which encrypts them and writes
+//!    them to the socket. There is only one record writer, because the encrypted records must stay in order.
 //! 3. At b, `reader` decrypts them.
 //!
-//! If nothing waits, a short batch is written *in place*: the sender uses the pen itself, and saves the writer's turn.
+//! If nothing waits, a short batch is written *in place*: the sender uses the record writer itself, and saves the
+//! writer's turn.
 //!
 //! Both ends send numbered pings and echo the last number that they saw. [`Liveness`] takes a new echo as proof that
 //! the link works both ways. A link without a proof for too long is *suspected*: it carries no messages, but stays open
@@ -34,8 +35,8 @@ use crate::frame::{self, Kind, PIECE_BYTES};
 use crate::heartbeat::Heartbeat;
 use crate::lock::lock;
 use crate::meter::Meter;
-use crate::pen::Pen;
 use crate::queue::{Next, Queue};
+use crate::record_writer::RecordWriter;
 use crate::relay::{self, RELAYED_BYTES};
 use crate::runtime::{self, THIN_UNSENT_BYTES, TcpStream, UNSENT_BYTES};
 use crate::signal::Signal;
@@ -82,16 +83,16 @@ pub(crate) struct Link {
 #[derive(Debug)]
 struct Outgoing {
     queue: Queue,
-    /// The pen, unless the writer has it.
-    pen: Option<Box<Pen>>,
+    /// The record writer, unless the writer has it.
+    record_writer: Option<Box<RecordWriter>>,
 }
 
 impl Outgoing {
-    /// Returns the pen if frames may bypass the queue: nothing waits that they would overtake, and no write is under
-    /// way.
-    fn idle_pen(&mut self) -> Option<&mut Pen> {
-        let pen = self.pen.as_deref_mut()?;
-        if self.queue.is_idle() && pen.is_flushed() { Some(pen) } else { None }
+    /// Returns the record writer if frames may bypass the queue: nothing waits that they would overtake, and no write
+    /// is under way.
+    fn idle_pen(&mut self) -> Option<&mut RecordWriter> {
+        let record_writer = self.record_writer.as_deref_mut()?;
+        if self.queue.is_idle() && record_writer.is_flushed() { Some(record_writer) } else { None }
     }
 }
 
@@ -119,7 +120,7 @@ impl Link {
         let Common { timeout, congestion, beat, meter } = common;
         // Until the link has shown itself to be fast, the kernel may hold only little that a ping cannot overtake.
         runtime::limit_unsent(&stream, THIN_UNSENT_BYTES);
-        let pen = Some(Box::new(Pen::new(sealer, meter.clone())));
+        let record_writer = Some(Box::new(RecordWriter::new(sealer, meter.clone())));
         Self {
             peer,
             secret,
@@ -127,7 +128,7 @@ impl Link {
             pass: Mutex::new(None),
             address: stream.peer_addr().ok(),
             stream,
-            outgoing: Mutex::new(Outgoing { queue: Queue::default(), pen }),
+            outgoing: Mutex::new(Outgoing { queue: Queue::default(), record_writer }),
             queued: AtomicWaker::new(),
             congestion,
             beat,
@@ -265,8 +266,8 @@ impl Link {
     /// Sends a ping with the hash of the table of link states. It proves this end's life, and asks for the other's.
     pub(crate) fn ping(&self, table: u64, now: Instant) {
         self.change_outgoing(|outgoing| {
-            if let Some(pen) = outgoing.idle_pen() {
-                pen.shrink();
+            if let Some(record_writer) = outgoing.idle_pen() {
+                record_writer.shrink();
             }
             outgoing.queue.end_interval();
         });
@@ -313,7 +314,7 @@ impl Link {
     /// present number of links and to the load of the machine.
     pub(crate) fn expires(&self) -> Instant {
         let mut liveness = lock(&self.liveness);
-        liveness.set_timeout(self.beat.patience(self.timeout));
+        liveness.set_timeout(self.beat.adaptive_timeout(self.timeout));
         liveness.expires()
     }
 
@@ -380,19 +381,19 @@ impl Link {
     /// as the queue allows, so a flood does not cost a system call for each message.
     pub(crate) async fn write(&self) {
         let mut chunks = Vec::new();
-        while let Some(mut pen) = self.next_write(&mut chunks).await {
+        while let Some(mut record_writer) = self.next_write(&mut chunks).await {
             let bytes = chunks.iter().map(Bytes::len).sum();
             self.liveness().handle_written(bytes);
-            pen.reserve(bytes + chunks.len() * RECORD_OVERHEAD);
+            record_writer.reserve(bytes + chunks.len() * RECORD_OVERHEAD);
             for chunk in chunks.drain(..) {
-                pen.seal(&[&chunk]);
+                record_writer.seal(&[&chunk]);
             }
-            // No lock is held during this wait. Senders find the pen gone, and queue their frames.
-            if pen.write_all(&self.stream).await.is_err() {
+            // No lock is held during this wait. Senders find the record writer gone, and queue their frames.
+            if record_writer.write_all(&self.stream).await.is_err() {
                 self.end(Unreachable::Ended);
             }
             self.change_outgoing(|outgoing| {
-                outgoing.pen = Some(pen);
+                outgoing.record_writer = Some(record_writer);
                 outgoing.queue.wrote(bytes, Instant::now());
             });
         }
@@ -462,32 +463,32 @@ impl Link {
         if outgoing.queue.is_thin() || !self.is_up() {
             return false;
         }
-        let Some(pen) = outgoing.idle_pen() else { return false };
+        let Some(record_writer) = outgoing.idle_pen() else { return false };
         self.liveness().handle_written(frames.iter().map(|frame| frame.len()).sum());
-        pen.seal(frames);
-        pen.write_now(&self.stream);
-        if !pen.is_flushed() {
+        record_writer.seal(frames);
+        record_writer.write_now(&self.stream);
+        if !record_writer.is_flushed() {
             self.queued.wake();
         }
         true
     }
 
-    /// Waits until there is something to write, moves the next frames to `chunks`, and returns the pen. Returns `None`
-    /// once nothing more can follow.
-    async fn next_write(&self, chunks: &mut Vec<Bytes>) -> Option<Box<Pen>> {
+    /// Waits until there is something to write, moves the next frames to `chunks`, and returns the record writer.
+    /// Returns `None` once nothing more can follow.
+    async fn next_write(&self, chunks: &mut Vec<Bytes>) -> Option<Box<RecordWriter>> {
         poll_fn(|cx| {
             // The waker is registered before the checks, or a frame that is queued between the two would wake nobody.
             self.queued.register(cx.waker());
             if !self.is_up() {
                 return Poll::Ready(None);
             }
-            let Outgoing { queue, pen } = &mut *lock(&self.outgoing);
+            let Outgoing { queue, record_writer } = &mut *lock(&self.outgoing);
             // The rest of a write in place is sealed already, so it goes out before anything from the queue.
-            if pen.as_ref().is_some_and(|pen| !pen.is_flushed()) {
-                return Poll::Ready(pen.take());
+            if record_writer.as_ref().is_some_and(|record_writer| !record_writer.is_flushed()) {
+                return Poll::Ready(record_writer.take());
             }
             match queue.next(chunks) {
-                Next::Write => Poll::Ready(pen.take()),
+                Next::Write => Poll::Ready(record_writer.take()),
                 Next::Idle => Poll::Pending,
                 Next::End => {
                     // The goodbye is written. The reading side stays open until the other end closes in answer.

@@ -182,7 +182,7 @@ impl Mesh {
 
     /// Returns the secrets that this peer accepts.
     pub fn secrets(&self) -> Secrets {
-        lock(&self.shared.door).secrets().clone()
+        lock(&self.shared.handshake_filter).secrets().clone()
     }
 
     /// Replaces the secrets of the group. Links that were made with another secret than these are made anew one by one,
@@ -193,14 +193,14 @@ impl Mesh {
 
     /// Adds the ticket of a one-time invitation. Returns false if too many are open.
     pub fn add_ticket(&self, ticket: Ticket) -> bool {
-        let is_added = lock(&self.shared.door).add_ticket(ticket, clock::now());
+        let is_added = lock(&self.shared.handshake_filter).add_ticket(ticket, clock::now());
         self.shared.tickets_changed.give();
         is_added
     }
 
     /// Returns the open tickets, and the last spent ones.
     pub fn tickets(&self) -> Vec<Ticket> {
-        lock(&self.shared.door).tickets(clock::now())
+        lock(&self.shared.handshake_filter).tickets(clock::now())
     }
 
     /// Waits until somebody adds or uses a ticket, or changes the secrets or the roll. Resolves to false once the mesh has closed.

@@ -21,7 +21,7 @@ const RENEWAL_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Replaces the secrets of a running mesh, and informs all neighbours.
 pub(crate) fn replace_secrets(shared: &Arc<Shared>, secrets: Secrets) {
-    lock(&shared.door).replace(secrets);
+    lock(&shared.handshake_filter).replace(secrets);
     let kept = accepted(shared);
     // One-time invitations end with the secret that they give, and that must be saved.
     shared.tickets_changed.give();
@@ -50,5 +50,5 @@ fn outdated(shared: &Shared) -> Vec<Arc<Link>> {
 }
 
 fn accepted(shared: &Shared) -> Vec<SecretId> {
-    lock(&shared.door).keys().all().map(Secret::id).collect()
+    lock(&shared.handshake_filter).keys().all().map(Secret::id).collect()
 }

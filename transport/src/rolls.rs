@@ -28,12 +28,12 @@ const SPREAD_TIMEOUT: Duration = Duration::from_secs(1);
 impl Mesh {
     /// Returns the secret that admits anybody, for an invitation.
     pub fn secret_for_invitations(&self) -> Secret {
-        lock(&self.shared.door).keys().open().first().clone()
+        lock(&self.shared.handshake_filter).keys().open().first().clone()
     }
 
     /// Returns the roll, for a disk to keep.
     pub fn roll(&self) -> Option<KeptRoll> {
-        lock(&self.shared.door).keys().kept().cloned()
+        lock(&self.shared.handshake_filter).keys().kept().cloned()
     }
 
     /// Lets the group's secret admit a peer again.
@@ -43,7 +43,7 @@ impl Mesh {
 
     /// Returns true if there is a roll, and a peer is not on it.
     pub fn is_off_roll(&self, peer: PeerId) -> bool {
-        lock(&self.shared.door).keys().is_off_roll(peer)
+        lock(&self.shared.handshake_filter).keys().is_off_roll(peer)
     }
 
     /// Takes a peer off the roll, which ends all earlier invitations. The first roll has the `known` peers. Returns
@@ -84,8 +84,9 @@ impl Shared {
     /// Greets a new link with the roll. A peer that has proved the pass is put on it.
     pub(crate) fn greet_with_roll(&self, link: &Link) {
         let has_pass = {
-            let door = lock(&self.door);
-            door.keys().is_off_roll(link.peer.id) && door.keys().admits(link.peer.id, link.secret)
+            let handshake_filter = lock(&self.handshake_filter);
+            handshake_filter.keys().is_off_roll(link.peer.id)
+                && handshake_filter.keys().admits(link.peer.id, link.secret)
         };
         if !(has_pass && self.add_to_roll(link.peer.id)) {
             self.send_roll_or_end(link);
@@ -95,7 +96,7 @@ impl Shared {
     /// Takes the roll of a peer.
     pub(crate) fn handle_roll(&self, link: &Link, roll: &Roll) {
         // The link may have been ended by another roll while this one was in its buffer.
-        if !lock(&self.door).keys().admits(link.peer.id, link.secret) || !roll.is_valid() {
+        if !lock(&self.handshake_filter).keys().admits(link.peer.id, link.secret) || !roll.is_valid() {
             return;
         }
         link.note_pass(roll.pass().id());
@@ -104,14 +105,16 @@ impl Shared {
 
     /// Puts a peer on the roll, if there is one. Returns true if that has changed it.
     pub(crate) fn add_to_roll(&self, peer: PeerId) -> bool {
-        let Some(mut roll) = lock(&self.door).keys().kept().map(|kept| kept.roll.clone()) else { return false };
+        let Some(mut roll) = lock(&self.handshake_filter).keys().kept().map(|kept| kept.roll.clone()) else {
+            return false;
+        };
         roll.add(peer);
         self.adopt_roll(&roll)
     }
 
     /// Merges a roll into this member's, and acts on the result. Returns true if that has changed it.
     pub(crate) fn adopt_roll(&self, roll: &Roll) -> bool {
-        if !lock(&self.door).merge_roll(roll) {
+        if !lock(&self.handshake_filter).merge_roll(roll) {
             return false;
         }
         self.tickets_changed.give();
@@ -124,9 +127,9 @@ impl Shared {
 
     fn send_roll_or_end(&self, link: &Link) {
         // The lock is held while sending, so that no later roll reaches a link that this one admits and that one does not.
-        let door = lock(&self.door);
-        let Some(kept) = door.keys().kept() else { return };
-        if door.keys().admits(link.peer.id, link.secret) {
+        let handshake_filter = lock(&self.handshake_filter);
+        let Some(kept) = handshake_filter.keys().kept() else { return };
+        if handshake_filter.keys().admits(link.peer.id, link.secret) {
             link.send_control(&Control::Roll(kept.roll.clone()).to_bytes());
         } else {
             link.end(Unreachable::Revoked);

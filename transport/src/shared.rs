@@ -13,7 +13,8 @@
 //!
 //! The links and [`Peering`] are under one lock, that of the [`Registry`], so that the two cannot disagree. No task
 //! holds it across a wait. To avoid deadlocks, a task may take it while it holds the lock of the overlay, but not the
-//! other way round. A task that holds the lock of the door, the certificates or the relay keys takes no other.
+//! other way round. A task that holds the lock of the handshake filter, the certificates or the relay keys takes no
+//! other.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Shutdown, SocketAddr};
@@ -33,10 +34,10 @@ use crate::certificates::Certificates;
 use crate::config::Config;
 use crate::congestion::Congestion;
 use crate::control::Control;
-use crate::door::Door;
 use crate::event::Event;
 use crate::events::EventSender;
 use crate::handshake::Handshaken;
+use crate::handshake_filter::HandshakeFilter;
 use crate::heartbeat::Heartbeat;
 use crate::keys::Keys;
 use crate::link::{Common, Link, Neighbour};
@@ -56,7 +57,7 @@ const APPLICATION_POLL_INTERVAL: Duration = Duration::from_millis(10);
 pub(crate) struct Shared {
     pub(crate) local: LocalPeer,
     pub(crate) addresses: Addresses,
-    pub(crate) door: Mutex<Door>,
+    pub(crate) handshake_filter: Mutex<HandshakeFilter>,
     pub(crate) certificates: Mutex<Certificates>,
     pub(crate) relay_keys: Mutex<RelayKeys>,
     /// The configured interval of pings. `beat` has the one that applies at the mesh's present size.
@@ -162,7 +163,10 @@ impl Shared {
             meter: Arc::default(),
             beat: Arc::new(Heartbeat::new(heartbeat)),
             overlay: Mutex::new(Overlay::new(local.info.clone())),
-            door: Mutex::new(Door::new(Keys::new(config.secrets.clone(), config.roll.clone()), Instant::now())),
+            handshake_filter: Mutex::new(HandshakeFilter::new(
+                Keys::new(config.secrets.clone(), config.roll.clone()),
+                Instant::now(),
+            )),
             certificates: Mutex::new(Certificates::new(local.group.clone(), local.certificate.clone())),
             relay_keys: Mutex::new(RelayKeys::new(local.run_key.clone(), local.certificate.clone())),
             announcing: AtomicBool::new(false),
@@ -289,22 +293,26 @@ impl Shared {
     }
 
     /// Makes an accepted connection the link, as its dialler decided, unless a later run of the peer was quicker.
-    pub(crate) fn handle_up(self: &Arc<Self>, handshaken: Handshaken, token: u64, patience: Duration) {
+    pub(crate) fn handle_up(self: &Arc<Self>, handshaken: Handshaken, token: u64, adaptive_timeout: Duration) {
         let mut registry = lock(&self.registry);
         let is_link = registry.peering.handle_up(&handshaken.hello.peer, token, Instant::now());
         if is_link {
-            self.establish(registry, handshaken, Role::Acceptor, patience);
+            self.establish(registry, handshaken, Role::Acceptor, adaptive_timeout);
         }
     }
 
     /// Makes a dialled connection the link after the other end's consent. Hands it back if another one stays.
-    pub(crate) fn handle_consent(self: &Arc<Self>, handshaken: Handshaken, patience: Duration) -> Option<Handshaken> {
+    pub(crate) fn handle_consent(
+        self: &Arc<Self>,
+        handshaken: Handshaken,
+        adaptive_timeout: Duration,
+    ) -> Option<Handshaken> {
         let mut registry = lock(&self.registry);
         let is_link = registry.peering.handle_consent(&handshaken.hello.peer, Instant::now());
         if !is_link {
             return Some(handshaken);
         }
-        self.establish(registry, handshaken, Role::Dialler, patience);
+        self.establish(registry, handshaken, Role::Dialler, adaptive_timeout);
         None
     }
 
@@ -351,12 +359,12 @@ impl Shared {
     /// Tells the peer of a link which secrets this peer accepts.
     pub(crate) fn announce_secrets(&self, link: &Link) {
         // The lock is held while sending, so that an older list cannot overtake a newer one.
-        let door = lock(&self.door);
-        link.send_control(&Control::Accepts(ids(door.secrets())).to_bytes());
+        let handshake_filter = lock(&self.handshake_filter);
+        link.send_control(&Control::Accepts(ids(handshake_filter.secrets())).to_bytes());
     }
 
-    /// Makes a connection the link to its peer, in place of any older one. The link has `patience` to prove itself for
-    /// the first time.
+    /// Makes a connection the link to its peer, in place of any older one. The link has `adaptive_timeout` to prove
+    /// itself for the first time.
     ///
     /// The caller passes the lock under which it decided, so that no other connection can come between the decision and
     /// its effect.
@@ -365,7 +373,7 @@ impl Shared {
         mut registry: MutexGuard<'_, Registry>,
         handshaken: Handshaken,
         role: Role,
-        patience: Duration,
+        adaptive_timeout: Duration,
     ) {
         let Handshaken { wire: Wire { stream, channel }, certificate, hello, announced } = handshaken;
         let Channel { sealer, opener, secret, .. } = *channel;
@@ -379,7 +387,7 @@ impl Shared {
         };
         let neighbour = Neighbour { peer: hello.peer, secret, accepts: hello.accepts };
         let link = Arc::new(Link::new(neighbour, stream, sealer, common, now));
-        link.liveness().extend(now + patience);
+        link.liveness().extend(now + adaptive_timeout);
         let (finish, finished) = oneshot::channel();
         let entry = Entry { link: link.clone(), finished: finished.shared() };
         let replaced = registry.links.insert(link.peer.id, entry);
@@ -396,7 +404,7 @@ impl Shared {
         self.greet_with_roll(&link);
         link.ping(self.with_overlay(Overlay::table_hash), now);
         // If the secrets have changed during the handshake, there was no link yet on which to announce that.
-        let accepted = ids(lock(&self.door).secrets());
+        let accepted = ids(lock(&self.handshake_filter).secrets());
         if accepted != announced {
             self.announce_secrets(&link);
         }
@@ -454,7 +462,7 @@ impl Shared {
         let mut registry = lock(&self.registry);
         if registry.links.get(&peer).is_some_and(|entry| Arc::ptr_eq(&entry.link, link)) {
             // If the link was slow, the next dials get as much time as it needed.
-            registry.peering.note_last_link(&link.peer, health.patience);
+            registry.peering.note_last_link(&link.peer, health.adaptive_timeout);
             registry.peering.handle_link_down(peer, reason, Instant::now());
             self.dialling.give();
         }

@@ -113,6 +113,6 @@ fn take_down(shared: &Shared, lateness: Duration) {
 /// Returns true if a link's queue is long, and has made no progress for as long as the link may be silent.
 fn is_stuck(link: &Link, now: Instant) -> bool {
     let Some(since) = link.behind_since() else { return false };
-    let patience = link.liveness().health(now).patience;
-    now.saturating_duration_since(since) > patience
+    let adaptive_timeout = link.liveness().health(now).adaptive_timeout;
+    now.saturating_duration_since(since) > adaptive_timeout
 }

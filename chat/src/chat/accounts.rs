@@ -7,7 +7,7 @@ use overlay::PeerId;
 
 use super::Chat;
 use crate::accounts::{Account, AccountError, MAX_ACCOUNTS};
-use crate::fact::{Later, Receipt, Registration};
+use crate::fact::{ExtendedFact, Receipt, Registration};
 use crate::guests::nowhere;
 use crate::hooks::Hook;
 use crate::id::{Person, Token};
@@ -36,7 +36,7 @@ impl Chat {
         let registration =
             self.checked_registration(Registration { digest, version: 0, link, name: name.clone(), home })?;
         let receipts = self.publish_account(Account { created: now.wall, digest, name, is_moderator }, now.instant);
-        Ok(Receipt { later: receipts[0].later, ..self.publish(registration, now.instant) })
+        Ok(Receipt { extended: receipts[0].extended, ..self.publish(registration, now.instant) })
     }
 
     /// Revokes everybody with the name of an account, or else the one guest with a name or id, and retires the guest
@@ -78,7 +78,7 @@ impl Chat {
             let identities =
                 if spares_duplicate { vec![account.person()] } else { guests.identities(account.person()) };
             for identity in identities {
-                receipts.push(self.publish_later(&Later::RemovedForGood(identity), now));
+                receipts.push(self.publish_extended(&ExtendedFact::RemovedForGood(identity), now));
             }
         }
         receipts
@@ -86,13 +86,13 @@ impl Chat {
 
     /// Stops all present and future guest URLs from admitting anybody new. The number must be random.
     pub fn close_links(&mut self, number: u64, now: Instant) -> Receipt {
-        self.publish_later(&Later::Closed(number), now)
+        self.publish_extended(&ExtendedFact::Closed(number), now)
     }
 
     /// Undoes each closing that this member knows, and returns a receipt for each.
     pub fn open_links(&mut self, now: Instant) -> Vec<Receipt> {
         let closings: Vec<_> = self.guests().accounts.closings_in_force().collect();
-        closings.into_iter().map(|number| self.publish_later(&Later::Reopened(number), now)).collect()
+        closings.into_iter().map(|number| self.publish_extended(&ExtendedFact::Reopened(number), now)).collect()
     }
 
     /// Returns true if a guest was removed in a way that retracts their waiting messages.

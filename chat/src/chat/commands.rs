@@ -8,7 +8,7 @@ use overlay::PeerId;
 
 use super::Chat;
 use crate::annotation::Annotation;
-use crate::fact::{Access, Fact, Later, Receipt, Registration, Sent};
+use crate::fact::{Access, ExtendedFact, Fact, Receipt, Registration, Sent};
 use crate::guests::SecretTag;
 use crate::id::{FileId, MessageKey, Person, Token};
 use crate::limits::Full;
@@ -37,7 +37,7 @@ impl Chat {
         let receipt = self.publish(Fact::Retracted(id, annotation.key), now);
         // A file cannot be edited.
         if annotation.file.is_none() {
-            self.publish_later(&Later::Withdrawn(id), now);
+            self.publish_extended(&ExtendedFact::Withdrawn(id), now);
         }
         Ok(receipt)
     }
@@ -76,7 +76,7 @@ impl Chat {
         let earlier = self.rooms().find(name).ok().flatten();
         let is_edit = earlier.is_some_and(|earlier| room.replaces_topic_of(earlier));
         self.needs_level_4 |= is_edit;
-        Ok((room.clone(), self.publish_later(&Later::Room(room), now.instant)))
+        Ok((room.clone(), self.publish_extended(&ExtendedFact::Room(room), now.instant)))
     }
 
     /// Sets the topic in the name of this member. An empty text clears it.
@@ -86,7 +86,7 @@ impl Chat {
     /// The text is too long.
     pub fn set_topic(&mut self, text: &str, by: Name, now: Now) -> Result<(Topic, Receipt), TopicError> {
         let topic = Topic::after(self.topic(), text, by, now.wall)?;
-        Ok((topic.clone(), self.publish_later(&Later::Topic(topic), now.instant)))
+        Ok((topic.clone(), self.publish_extended(&ExtendedFact::Topic(topic), now.instant)))
     }
 
     // Files.
@@ -156,7 +156,7 @@ impl Chat {
         self.attach(file.id, message, annotation, now.instant);
         if self.people.get(author).is_some_and(|known| known.role == Role::Guest) {
             let sent = Sent { file: file.id, message, key: annotation.key, size: file.size, sent_at: now.wall };
-            self.publish_later(&Later::GuestFile(Person::of(author), sent), now.instant);
+            self.publish_extended(&ExtendedFact::GuestFile(Person::of(author), sent), now.instant);
         }
     }
 
@@ -181,7 +181,7 @@ impl Chat {
         }
         for used in replaced.into_iter().chain([secret]) {
             if let Some(generation) = self.facts.secret_order().generation_for(used) {
-                self.publish_later(&Later::SecretUsed(used, generation), now);
+                self.publish_extended(&ExtendedFact::SecretUsed(used, generation), now);
             }
         }
     }
@@ -206,11 +206,12 @@ impl Chat {
         } else {
             self.publish(self.access(Access::Link(token, self.guests().secret())), now)
         };
-        // Later facts are never dropped, so a URL for which there was no room gets none.
+        // Extended facts are never dropped, so a URL for which there was no room gets none.
         if let Some(checksum) = self.guests().accounts.retirements.checksum()
             && self.guests().knows_link(token)
         {
-            receipt.later = self.publish_later(&Later::LinkIssuedAfter(token.person(), checksum), now).later;
+            receipt.extended =
+                self.publish_extended(&ExtendedFact::LinkIssuedAfter(token.person(), checksum), now).extended;
         }
         receipt
     }
@@ -220,12 +221,12 @@ impl Chat {
     pub fn retire_links_of_member(&mut self, member: PeerId, is_repeated: bool, now: Instant) -> Receipt {
         let person = Person::of(member);
         let number = self.guests().accounts.retirements.count(person).saturating_sub(is_repeated.into());
-        self.publish_later(&Later::LinksRetired(person, number), now)
+        self.publish_extended(&ExtendedFact::LinksRetired(person, number), now)
     }
 
     /// Does the same for a removed guest. They never return, so repeating their removal retires no further URL.
     pub(super) fn retire_links_of_guest(&mut self, guest: Person, now: Instant) -> Receipt {
-        self.publish_later(&Later::LinksRetired(guest, 0), now)
+        self.publish_extended(&ExtendedFact::LinksRetired(guest, 0), now)
     }
 
     /// Makes a random token that of a new guest of this member, who came by the URL with the token `link`.
@@ -258,7 +259,7 @@ impl Chat {
     /// Revokes a token. Unlike a sign-out, the renewal of a link does that without ending the way back to 0.1.6.
     pub(super) fn revoke_token(&mut self, person: Person, now: Instant) -> Receipt {
         if self.guests().accounts.get(person).is_some() {
-            self.publish_later(&Later::AccountRemoved(person), now);
+            self.publish_extended(&ExtendedFact::AccountRemoved(person), now);
         }
         self.publish(self.access(Access::GuestRevoked(person)), now)
     }
@@ -272,7 +273,7 @@ impl Chat {
         }
         self.forbid_renewals(&[person], now);
         let revoked = self.revoke(person, now);
-        Receipt { later: self.retire_links_of_guest(person, now).later, ..revoked }
+        Receipt { extended: self.retire_links_of_guest(person, now).extended, ..revoked }
     }
 
     /// Revokes a guest's token, and retracts their files and waiting messages in the name of this member. That includes
@@ -286,11 +287,11 @@ impl Chat {
         for message in &files {
             self.with_facts(now, |facts, actions| facts.take_down(*message, by.clone(), actions, now));
         }
-        let mut later = None;
+        let mut extended = None;
         for identity in identities.into_iter().rev() {
-            later = self.publish_later(&Later::GuestRemoved(identity, by.clone()), now).later;
+            extended = self.publish_extended(&ExtendedFact::GuestRemoved(identity, by.clone()), now).extended;
         }
-        (Receipt { later, ..revoked }, files.len())
+        (Receipt { extended, ..revoked }, files.len())
     }
 
     /// Returns the files that a guest has sent under any of their links.

@@ -8,7 +8,7 @@ use history::MessageId;
 use super::Chat;
 use crate::annotation::Annotation;
 use crate::edits::EditError;
-use crate::fact::{Fact, Later, Receipt};
+use crate::fact::{ExtendedFact, Fact, Receipt};
 use crate::id::Person;
 use crate::syntax::Reaction;
 
@@ -39,7 +39,7 @@ impl Chat {
         self.charge(author, now)?;
         let id =
             send(text, &Annotation { reply_to: annotation.reply_to, key: Some(version.key), ..Annotation::default() })?;
-        self.publish_later(&Later::Edited(version, id), now);
+        self.publish_extended(&ExtendedFact::Edited(version, id), now);
         Ok(id)
     }
 

@@ -9,7 +9,7 @@ use overlay::PeerId;
 use super::Chat;
 use crate::alerts::{Alert, AlertError, series_of};
 use crate::annotation::Annotation;
-use crate::fact::{Later, LaterFact, Receipt};
+use crate::fact::{EncodedFact, ExtendedFact, Receipt};
 use crate::hooks::{Hook, HookError};
 use crate::id::{HookId, Person};
 use crate::label;
@@ -46,7 +46,7 @@ impl Chat {
         if self.rooms().find(room)?.is_some() {
             self.bind_hook(id, room, now)?;
         }
-        Ok(self.publish_later(&Later::Hook(id, hook), now.instant))
+        Ok(self.publish_extended(&ExtendedFact::Hook(id, hook), now.instant))
     }
 
     /// Has every hook with a name post to a room from now on. Returns a receipt for each.
@@ -65,7 +65,7 @@ impl Chat {
     /// There is none.
     pub fn revoke_hook(&mut self, name: &str, now: Instant) -> Result<Vec<Receipt>, HookError> {
         let ids = self.hooks_named(name)?;
-        Ok(ids.into_iter().map(|id| self.publish_later(&Later::HookRevoked(id), now)).collect())
+        Ok(ids.into_iter().map(|id| self.publish_extended(&ExtendedFact::HookRevoked(id), now)).collect())
     }
 
     /// Confirms that every [restored](Self::restored_hooks) hook with a name is still wanted. Returns a receipt for each.
@@ -75,7 +75,8 @@ impl Chat {
     /// No hook has the name.
     pub fn confirm_hook(&mut self, name: &str, now: Instant) -> Result<Vec<Receipt>, HookError> {
         let ids = self.hooks_named(name)?;
-        let confirm = |id| self.publish_later(&Later::HookConfirmed(id, self.facts.hooks().latest_restore(id)), now);
+        let confirm =
+            |id| self.publish_extended(&ExtendedFact::HookConfirmed(id, self.facts.hooks().latest_restore(id)), now);
         Ok(ids.into_iter().map(confirm).collect())
     }
 
@@ -164,7 +165,7 @@ impl Chat {
     /// Tells all members that this one has begun a takeover, if the group may have alerts.
     pub fn handle_takeover(&mut self, now: Now) {
         if self.facts.hooks().has_had_any() {
-            self.publish_later(&Later::TakenOver(now.wall), now.instant);
+            self.publish_extended(&ExtendedFact::TakenOver(now.wall), now.instant);
         }
     }
 
@@ -176,26 +177,26 @@ impl Chat {
     /// Tells all members that an account has been paged, unless they know. It is a fact, so that it outlives the hosts.
     pub fn handle_paged(&mut self, now: Instant) {
         if !self.has_paged() {
-            self.publish_later(&Later::HasPaged, now);
+            self.publish_extended(&ExtendedFact::HasPaged, now);
         }
     }
 
     /// Returns the record that tells all members the time of a restored backup, if that may hold alerts.
     pub fn record_of_restore_point(&self, time: Timestamp) -> Option<Record> {
-        self.facts.hooks().has_had_any().then(|| LaterFact::new(&Later::RestoredTo(time)).record(true))
+        self.facts.hooks().has_had_any().then(|| EncodedFact::new(&ExtendedFact::RestoredTo(time)).record(true))
     }
 
     /// Returns the records that a restore adds to those of its backup. They mark every hook as restored.
     pub fn records_of_restore(&self) -> Vec<Record> {
         let hooks = self.facts.hooks();
-        let facts = hooks.ids().map(|id| Later::HookRestored(id, hooks.latest_restore(id).saturating_add(1)));
-        facts.map(|fact| LaterFact::new(&fact).record(true)).collect()
+        let facts = hooks.ids().map(|id| ExtendedFact::HookRestored(id, hooks.latest_restore(id).saturating_add(1)));
+        facts.map(|fact| EncodedFact::new(&fact).record(true)).collect()
     }
 
     fn bind_hook(&mut self, id: HookId, room: &str, now: Now) -> Result<Receipt, HookError> {
         let room = self.rooms().find_open(room)?.map(|room| room.name.clone());
         let binding = self.facts.hooks().next_binding(id, room, now.wall);
-        Ok(self.publish_later(&Later::HookRoom(id, binding), now.instant))
+        Ok(self.publish_extended(&ExtendedFact::HookRoom(id, binding), now.instant))
     }
 
     fn hooks_named(&self, name: &str) -> Result<Vec<HookId>, HookError> {

@@ -14,8 +14,9 @@
 //! - [`Chat::renew_account`] gives her a new token, and so a new identity that inherits her private messages. Her old
 //!   link is revoked.
 //!
-//! Both publish *facts*, records that members pass on without a quorum. A `Later` is a fact of a kind that version
-//! 0.1.1 only passes on. A [`Receipt`] lets the caller ask who has got a fact. See decision 34 in `docs/decisions`.
+//! Both publish *facts*, records that members pass on without a quorum. A `ExtendedFact` is a fact of a kind that
+//! version 0.1.1 only passes on. A [`Receipt`] lets the caller ask who has got a fact. See decision 34 in
+//! `docs/decisions`.
 
 use std::time::Instant;
 
@@ -23,7 +24,7 @@ use group::{Name, Timestamp};
 
 use super::Chat;
 use crate::accounts::{Account, AccountError, MAX_ACCOUNTS};
-use crate::fact::{Access, Later, LaterFact, Receipt, Registration};
+use crate::fact::{Access, EncodedFact, ExtendedFact, Receipt, Registration};
 use crate::guests::nowhere;
 use crate::id::Token;
 use crate::limits::{Full, MAX_GUESTS};
@@ -130,14 +131,14 @@ impl Chat {
         let name = account.name.as_str();
         // A renewal keeps the account's date of creation, by which it would otherwise count as coming from the backup.
         if let Some(restore) = before.accounts.last_restore {
-            self.publish_later(&Later::IssuedAfter(account.person(), restore), now);
+            self.publish_extended(&ExtendedFact::IssuedAfter(account.person(), restore), now);
         }
-        let mut receipts = vec![self.publish_later(&Later::Account(account.clone()), now)];
+        let mut receipts = vec![self.publish_extended(&ExtendedFact::Account(account.clone()), now)];
         for namesake in before.accounts.named(name) {
             let person = namesake.person();
             // A revoked namesake gets no successor, or a removed person's private messages could pass to somebody else.
             if !before.is_revoked(person) {
-                receipts.push(self.publish_later(&Later::AccountRenewed(person, account.person()), now));
+                receipts.push(self.publish_extended(&ExtendedFact::AccountRenewed(person, account.person()), now));
             }
             receipts.push(self.revoke_token(person, now));
         }
@@ -147,14 +148,14 @@ impl Chat {
     /// Returns the record that tells all members when a backup was restored. Every older account then counts as
     /// restored, even one that a returning member brings back.
     pub fn record_of_restore_time(time: Timestamp) -> Record {
-        LaterFact::new(&Later::RestoredAt(time)).record(true)
+        EncodedFact::new(&ExtendedFact::RestoredAt(time)).record(true)
     }
 
     /// Marks each account in a backup as restored. Unlike the time of the restore, that works even if the clock is
     /// behind.
     pub(super) fn mark_accounts_as_restored(&mut self, now: Instant) {
         for account in self.guests().accounts.clone().iter() {
-            self.publish_later(&Later::AccountRestored(account.person()), now);
+            self.publish_extended(&ExtendedFact::AccountRestored(account.person()), now);
         }
     }
 
@@ -180,7 +181,7 @@ impl Chat {
         let secret = self.guests().lasting_secret();
         // This keeps a member that accepts both secrets, and still uses the former, from moving the account back.
         if let Some(former) = self.guests().secret_of(account.person()) {
-            self.publish_later(&Later::SecretSucceeded(former, secret), now);
+            self.publish_extended(&ExtendedFact::SecretSucceeded(former, secret), now);
         }
         let lasting_link = self.guests().lasting_link();
         if lasting_link.is_none() {

@@ -3,7 +3,7 @@
 use group::Now;
 
 use super::Chat;
-use crate::fact::{Later, Receipt};
+use crate::fact::{ExtendedFact, Receipt};
 use crate::id::{Person, Token};
 use crate::sign_ins::{BrowserKind, Grant, Holder, SignInFact, Sweep};
 
@@ -73,6 +73,6 @@ impl Chat {
     }
 
     fn publish_sign_in(&mut self, fact: SignInFact, now: Now) -> Receipt {
-        self.publish_later(&Later::SignIn(fact), now.instant)
+        self.publish_extended(&ExtendedFact::SignIn(fact), now.instant)
     }
 }

@@ -4,7 +4,7 @@
 
 use tracing::info;
 
-use crate::fact::{Access, Later};
+use crate::fact::{Access, ExtendedFact};
 use crate::guests::Guests;
 use crate::hooks::Hooks;
 use crate::id::{HookId, Person};
@@ -24,30 +24,34 @@ pub(super) fn log_access(generation: u64, access: &Access, guests: &Guests) {
     }
 }
 
-pub(super) fn log_later(later: &Later, guests: &Guests, hooks: &Hooks) {
+pub(super) fn log_extended(extended: &ExtendedFact, guests: &Guests, hooks: &Hooks) {
     let name = |person: &Person| name_of(*person, guests);
     let hook = |id: &HookId| hooks.get(*id).map(|hook| hook.name.as_str());
-    match later {
+    match extended {
         // Facts arrive in any order, and one that follows its own revocation adds nothing.
-        Later::Account(account) if !guests.accounts.is_removed(account.person()) => {
+        ExtendedFact::Account(account) if !guests.accounts.is_removed(account.person()) => {
             let person = account.person();
             info!(name = account.name.as_str(), %person, moderator = account.is_moderator, "an account is added");
         }
-        Later::AccountRemoved(person) => info!(name = name(person), %person, "an account is removed"),
-        Later::AccountRenewed(person, successor) => {
+        ExtendedFact::AccountRemoved(person) => info!(name = name(person), %person, "an account is removed"),
+        ExtendedFact::AccountRenewed(person, successor) => {
             info!(name = name(person), %person, %successor, "an account is renewed");
         }
-        Later::AccountRestored(person) => info!(name = name(person), %person, "an account is restored from a backup"),
-        Later::GuestRemoved(person, by) => info!(name = name(person), %person, by = by.as_str(), "a person is removed"),
-        Later::LinksRetired(person, _) => info!(%person, "a removal retires the guest URL"),
-        Later::Closed(_) => info!("the guest URL is closed"),
-        Later::Reopened(_) => info!("a closing of the guest URL is undone"),
-        Later::Hook(id, added) if !hooks.is_revoked(*id) => {
+        ExtendedFact::AccountRestored(person) => {
+            info!(name = name(person), %person, "an account is restored from a backup")
+        }
+        ExtendedFact::GuestRemoved(person, by) => {
+            info!(name = name(person), %person, by = by.as_str(), "a person is removed")
+        }
+        ExtendedFact::LinksRetired(person, _) => info!(%person, "a removal retires the guest URL"),
+        ExtendedFact::Closed(_) => info!("the guest URL is closed"),
+        ExtendedFact::Reopened(_) => info!("a closing of the guest URL is undone"),
+        ExtendedFact::Hook(id, added) if !hooks.is_revoked(*id) => {
             info!(hook = added.name.as_str(), by = added.by.as_str(), "a hook is created");
         }
-        Later::HookRevoked(id) => info!(hook = hook(id), "a hook is revoked"),
-        Later::HookRestored(id, _) => info!(hook = hook(id), "a hook is restored from a backup"),
-        Later::HookConfirmed(id, _) => info!(hook = hook(id), "a restored hook is confirmed"),
+        ExtendedFact::HookRevoked(id) => info!(hook = hook(id), "a hook is revoked"),
+        ExtendedFact::HookRestored(id, _) => info!(hook = hook(id), "a hook is restored from a backup"),
+        ExtendedFact::HookConfirmed(id, _) => info!(hook = hook(id), "a restored hook is confirmed"),
         _ => {}
     }
 }

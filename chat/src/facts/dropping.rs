@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::{Change, Facts};
 use crate::action::Actions;
-use crate::fact::{Later, LaterFact};
+use crate::fact::{EncodedFact, ExtendedFact};
 use crate::rooms::Room;
 use crate::sign_ins::{SignInFact, SignIns};
 
@@ -23,33 +23,33 @@ impl Facts {
     }
 
     /// Returns true if a fact that arrives would be dropped at once.
-    pub(super) fn would_drop(&self, fact: &Later) -> bool {
+    pub(super) fn would_drop(&self, fact: &ExtendedFact) -> bool {
         match fact {
             _ if !self.guests.is_at_level_4 => false,
-            Later::Room(room) => self.rooms.supersedes(room),
-            Later::SignIn(fact) => self.guests.sign_ins.supersedes(fact) || self.guests.is_spent(fact),
+            ExtendedFact::Room(room) => self.rooms.supersedes(room),
+            ExtendedFact::SignIn(fact) => self.guests.sign_ins.supersedes(fact) || self.guests.is_spent(fact),
             _ => false,
         }
     }
 
     /// Applies a change of a room. Returns the fact that is to be dropped for it.
-    pub(super) fn index_room(&mut self, room: Room) -> Option<Later> {
+    pub(super) fn index_room(&mut self, room: Room) -> Option<ExtendedFact> {
         let current = self.rooms.get(&room).cloned();
         if !Arc::make_mut(&mut self.rooms).apply(&room) {
-            return self.supersede(Later::Room(room));
+            return self.supersede(ExtendedFact::Room(room));
         }
         self.changes.push(Change::Room(room));
-        self.supersede(Later::Room(current?))
+        self.supersede(ExtendedFact::Room(current?))
     }
 
     /// Applies a grant or a sweep. Returns the fact that is to be dropped for it.
-    pub(super) fn index_sign_in(&mut self, fact: SignInFact) -> Option<Later> {
+    pub(super) fn index_sign_in(&mut self, fact: SignInFact) -> Option<ExtendedFact> {
         if self.guests.sign_ins.supersedes(&fact) {
-            return self.supersede(Later::SignIn(fact));
+            return self.supersede(ExtendedFact::SignIn(fact));
         }
         self.changes.push(Change::Guests);
         let former = self.sign_ins_mut().add(fact)?;
-        self.supersede(Later::SignIn(former))
+        self.supersede(ExtendedFact::SignIn(former))
     }
 
     /// Drops the sign-ins of people who can never sign in again.
@@ -60,7 +60,7 @@ impl Facts {
         let spent: Vec<SignInFact> = self.guests.sign_ins.facts().filter(|fact| self.guests.is_spent(fact)).collect();
         for fact in spent {
             self.sign_ins_mut().remove(&fact);
-            self.drop_fact(&Later::SignIn(fact), actions);
+            self.drop_fact(&ExtendedFact::SignIn(fact), actions);
         }
     }
 
@@ -69,7 +69,7 @@ impl Facts {
     }
 
     /// Returns a fact that another has replaced if it can be dropped, and otherwise keeps it for level 4.
-    fn supersede(&mut self, fact: Later) -> Option<Later> {
+    fn supersede(&mut self, fact: ExtendedFact) -> Option<ExtendedFact> {
         if self.guests.is_at_level_4 {
             return Some(fact);
         }
@@ -77,9 +77,9 @@ impl Facts {
         None
     }
 
-    fn drop_fact(&mut self, fact: &Later, actions: &mut Actions) {
-        let fact = LaterFact::new(fact);
-        self.later.remove(&fact);
+    fn drop_fact(&mut self, fact: &ExtendedFact, actions: &mut Actions) {
+        let fact = EncodedFact::new(fact);
+        self.extended.remove(&fact);
         actions.store([fact.record(false)]);
     }
 }

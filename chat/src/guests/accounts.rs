@@ -29,7 +29,7 @@ use crate::id::Person;
 /// How good an account's claim to its name is, from the best to the worst. A restored account comes last, because its
 /// link may have been replaced since the backup.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-enum Standing {
+enum AccountState {
     Valid,
     Lapsed,
     Restored,
@@ -165,7 +165,7 @@ impl Guests {
     /// Returns the account for which a name is reserved, even if it has lapsed.
     pub fn reserved(&self, name: &str) -> Option<&Account> {
         // Accounts are ordered by their creation, so among equal duplicates all members pick the oldest.
-        self.unrevoked(name).min_by_key(|account| (self.standing(account), *account))
+        self.unrevoked(name).min_by_key(|account| (self.state(account), *account))
     }
 
     /// Returns the name that is reserved for a guest who can sign in. Of two accounts with one name, only one has it reserved.
@@ -193,7 +193,7 @@ impl Guests {
     /// Returns the duplicates with as good a claim to the name, whose links the person is as likely to use.
     #[doc(hidden)]
     pub fn rivals<'a>(&'a self, account: &'a Account) -> impl Iterator<Item = &'a Account> {
-        self.duplicates(account).filter(|other| self.standing(other) == self.standing(account))
+        self.duplicates(account).filter(|other| self.state(other) == self.state(account))
     }
 
     /// Returns true if a name has had accounts, and all of them were removed.
@@ -207,13 +207,13 @@ impl Guests {
         self.accounts.named(name).filter(|account| !self.is_revoked(account.person()))
     }
 
-    fn standing(&self, account: &Account) -> Standing {
+    fn state(&self, account: &Account) -> AccountState {
         if self.is_valid(account) {
-            Standing::Valid
+            AccountState::Valid
         } else if self.is_restored(account.person()) {
-            Standing::Restored
+            AccountState::Restored
         } else {
-            Standing::Lapsed
+            AccountState::Lapsed
         }
     }
 

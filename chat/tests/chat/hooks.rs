@@ -125,7 +125,7 @@ fn members_keep_only_the_latest_topic_which_may_be_as_long_as_the_limit() {
     one.meet(&mut other);
     for stored in [one.restart(), other.restart()] {
         assert_eq!(stored.chat.topic().unwrap().text, longest);
-        assert_eq!(stored.disk.iter().filter(|record| record.kind == Record::LATER).count(), 1);
+        assert_eq!(stored.disk.iter().filter(|record| record.kind == Record::EXTENDED_FACT).count(), 1);
     }
 }
 
@@ -141,7 +141,7 @@ fn whoever_has_a_members_facts_knows_that_it_takes_alerts() {
     for action in receiver.actions() {
         match action {
             Action::Send(_, bytes) => poster.chat.handle_message(peer(0), &bytes, now),
-            Action::SendLater(_, bytes) => poster.chat.handle_later_message(peer(0), &bytes, now),
+            Action::SendExtended(_, bytes) => poster.chat.handle_extended_message(peer(0), &bytes, now),
             _ => {}
         }
     }
@@ -151,7 +151,7 @@ fn whoever_has_a_members_facts_knows_that_it_takes_alerts() {
                 receiver.chat.handle_message(peer(1), &bytes, now);
                 assert!(receiver.chat.pages().contains_key(&peer(1)), "the page comes first");
             }
-            Action::SendLater(_, bytes) => receiver.chat.handle_later_message(peer(1), &bytes, now),
+            Action::SendExtended(_, bytes) => receiver.chat.handle_extended_message(peer(1), &bytes, now),
             _ => {}
         }
     }

@@ -39,7 +39,7 @@ fn retractions_beyond_the_released_limit_spread_and_survive_a_restart() {
 fn a_later_fact_of_an_unknown_kind_is_stored_and_passed_on() {
     let [mut alice, mut bob] = [0, 1].map(|at| Stored::start(at, Vec::new()));
     let future = overlay::encode(&(0_u32, vec![overlay::encode(&(999_u32, "a future kind")).unwrap()])).unwrap();
-    alice.chat.handle_later_message(peer(2), &future, testkit::start());
+    alice.chat.handle_extended_message(peer(2), &future, testkit::start());
     alice.restart().meet(&mut bob);
     assert!(bob.disk.iter().any(|record| record.key.ends_with(b"a future kind")));
 }

@@ -92,7 +92,7 @@ impl Stored {
             for action in from.actions() {
                 match action {
                     Action::Send(_, bytes) => to.chat.handle_message(peer(from.number), &bytes, now),
-                    Action::SendLater(_, bytes) => to.chat.handle_later_message(peer(from.number), &bytes, now),
+                    Action::SendExtended(_, bytes) => to.chat.handle_extended_message(peer(from.number), &bytes, now),
                     _ => continue,
                 }
                 silent = 0;

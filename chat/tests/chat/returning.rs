@@ -206,7 +206,7 @@ fn with_eli() -> Stored {
 
 fn back_up(member: &mut Stored) -> Vec<Record> {
     member.actions();
-    member.disk.iter().filter(|record| record.kind == Record::LATER).cloned().collect()
+    member.disk.iter().filter(|record| record.kind == Record::EXTENDED_FACT).cloned().collect()
 }
 
 /// Starts a member on a backup, with a new secret.

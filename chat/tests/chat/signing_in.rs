@@ -143,11 +143,11 @@ fn sign_in(member: &mut Stored, link: Token, number: u128, browser: BrowserKind)
     token(number)
 }
 
-/// Counts the later facts that a restart would find.
+/// Counts the extended facts that a restart would find.
 fn stored_facts(member: &mut Stored) -> usize {
     member.actions();
     let mut keys = std::collections::BTreeSet::new();
-    for record in member.disk.iter().filter(|record| record.kind == Record::LATER) {
+    for record in member.disk.iter().filter(|record| record.kind == Record::EXTENDED_FACT) {
         _ = if record.value.is_some() { keys.insert(&record.key) } else { keys.remove(&record.key) };
     }
     keys.len()

@@ -27,7 +27,7 @@ struct World {
     members: Vec<Member>,
     /// Both directions of each link that works.
     links: BTreeSet<(usize, usize)>,
-    /// Each message with its sender, its receiver, and whether it is about the later facts.
+    /// Each message with its sender, its receiver, and whether it is about the extended facts.
     in_flight: Vec<(usize, usize, bool, Vec<u8>)>,
     tokens: Vec<Token>,
     retracted: Vec<u64>,
@@ -136,7 +136,7 @@ impl World {
         if !self.in_flight.is_empty() {
             let (from, to, is_later, bytes) =
                 self.in_flight.swap_remove(self.random.random_range(0..self.in_flight.len()));
-            let handle = if is_later { Chat::handle_later_message } else { Chat::handle_message };
+            let handle = if is_later { Chat::handle_extended_message } else { Chat::handle_message };
             handle(&mut self.members[to].chat, peer(from), &bytes, self.now);
         }
     }
@@ -151,9 +151,9 @@ impl World {
     fn collect(&mut self) {
         for (from, member) in self.members.iter_mut().enumerate() {
             while let Some(action) = member.chat.poll_action() {
-                let is_later = matches!(action, Action::SendLater(..));
+                let is_later = matches!(action, Action::SendExtended(..));
                 match action {
-                    Action::Send(peers, bytes) | Action::SendLater(peers, bytes) => {
+                    Action::Send(peers, bytes) | Action::SendExtended(peers, bytes) => {
                         let receivers = (0..MEMBERS).filter(|to| peers.contains(&peer(*to)));
                         self.in_flight.extend(receivers.map(|to| (from, to, is_later, bytes.clone())));
                     }

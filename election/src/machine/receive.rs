@@ -22,7 +22,7 @@ struct Strength<P: Ord> {
 
 /// What an answer says about the leader that its sender hears.
 #[derive(Clone, Copy)]
-struct Report<P> {
+struct Hearsay<P> {
     leader: Option<P>,
     epoch: Option<Epoch<P>>,
     /// The time since the sender last heard that leader.
@@ -49,7 +49,7 @@ impl<P: Copy + Ord + Debug> Bully<P> {
         match message {
             Message::Election { take_over: false, .. } => self.on_question(from, now),
             Message::Election { take_over: true, .. } => self.on_request_to_yield(from, now),
-            Message::Answer { leader, epoch, age, .. } => self.on_answer(from, Report { leader, epoch, age }, now),
+            Message::Answer { leader, epoch, age, .. } => self.on_answer(from, Hearsay { leader, epoch, age }, now),
             Message::Yield { epoch } => self.on_yield(from, epoch, now),
             // This peer cannot follow an unreachable leader. That leader sends a heartbeat when it is back.
             Message::Coordinator { .. } | Message::Heartbeat { .. } if !self.view.reaches(from) => {}
@@ -143,7 +143,7 @@ impl<P: Copy + Ord + Debug> Bully<P> {
     }
 
     /// Notes which leader another peer hears, and follows that leader if the news is fresh.
-    fn on_answer(&mut self, from: P, report: Report<P>, now: Instant) {
+    fn on_answer(&mut self, from: P, report: Hearsay<P>, now: Instant) {
         if self.is_leader() {
             self.on_answer_to_leader(report, now);
             return;
@@ -166,7 +166,7 @@ impl<P: Copy + Ord + Debug> Bully<P> {
     }
 
     /// Acts on an answer that tells this leader of a newer epoch than its own.
-    fn on_answer_to_leader(&mut self, report: Report<P>, now: Instant) {
+    fn on_answer_to_leader(&mut self, report: Hearsay<P>, now: Instant) {
         let Some(epoch) = report.epoch else { return };
         if !self.leadership.lags(epoch) {
             return;
@@ -187,7 +187,7 @@ impl<P: Copy + Ord + Debug> Bully<P> {
     }
 
     /// Returns the leader in an answer, unless that is this peer, or the news is too old to show that it is alive.
-    fn fresh_leader(&self, report: Report<P>) -> Option<P> {
+    fn fresh_leader(&self, report: Hearsay<P>) -> Option<P> {
         let leader = report.leader?;
         let is_fresh = report.age <= self.leadership.config().fresh();
         if is_fresh && leader != self.view.me() { Some(leader) } else { None }
@@ -241,7 +241,7 @@ impl<P: Copy + Ord + Debug> Bully<P> {
     }
 }
 
-impl<P> Report<P> {
+impl<P> Hearsay<P> {
     /// Returns the time at which the sender last heard the leader.
     fn heard(&self, now: Instant) -> Instant {
         now.checked_sub(self.age).unwrap_or(now)

@@ -1,8 +1,9 @@
 //! Decides when the driver stops taking input, so that a fast sender waits for a slow receiver.
 //!
 //! Suppose that Ana's program says messages faster than Ben's program takes its events. Ben's queue of events is
-//! bounded, and would discard the oldest. So Ben's driver stops reading its links for a while ([`Patience`]). Then the
-//! queue of Ana's link to Ben fills up, and her driver stops taking her messages ([`Pressure`]), so that `say` waits.
+//! bounded, and would discard the oldest. So Ben's driver stops reading its links for a while ([`ReaderWait`]). Then
+//! the queue of Ana's link to Ben fills up, and her driver stops taking her messages ([`Pressure`]), so that `say`
+//! waits.
 
 use std::time::{Duration, Instant};
 
@@ -11,14 +12,14 @@ use std::time::{Duration, Instant};
 /// The driver does not read its links while the reader is behind, so that the reader misses nothing of a flood. The
 /// wait has a limit, because a reader that hangs must not make the member lose its links.
 #[derive(Clone, Copy, Default, Debug)]
-pub(super) struct Patience {
+pub(super) struct ReaderWait {
     /// The time since which the reader has been behind.
     behind_since: Option<Instant>,
     /// True if the wait has reached its limit. No other wait begins until the reader has caught up.
     is_over: bool,
 }
 
-impl Patience {
+impl ReaderWait {
     /// Notes whether the reader's queue `is_full`, and returns true if the driver waits for it. No wait lasts longer
     /// than `limit`.
     pub(super) fn waits(&mut self, is_full: bool, limit: Duration, now: Instant) -> bool {
@@ -67,13 +68,13 @@ mod tests {
     #[test]
     fn a_reader_that_is_behind_holds_up_the_mesh_but_not_for_long() {
         let (start, limit) = (Instant::now(), Duration::from_millis(200));
-        let mut patience = Patience::default();
-        assert!(!patience.waits(false, limit, start) && patience.waits_since().is_none());
-        assert!(patience.waits(true, limit, start) && patience.waits(true, limit, start + limit / 2));
-        assert_eq!(patience.waits_since(), Some(start));
-        assert!(!patience.waits(true, limit, start + limit) && patience.waits_since().is_none());
-        assert!(!patience.waits(false, limit, start + limit));
-        assert!(patience.waits(true, limit, start + limit), "a new wait begins");
+        let mut wait = ReaderWait::default();
+        assert!(!wait.waits(false, limit, start) && wait.waits_since().is_none());
+        assert!(wait.waits(true, limit, start) && wait.waits(true, limit, start + limit / 2));
+        assert_eq!(wait.waits_since(), Some(start));
+        assert!(!wait.waits(true, limit, start + limit) && wait.waits_since().is_none());
+        assert!(!wait.waits(false, limit, start + limit));
+        assert!(wait.waits(true, limit, start + limit), "a new wait begins");
     }
 
     #[test]

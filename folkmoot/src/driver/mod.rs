@@ -151,9 +151,11 @@ impl Driver {
         let now = now();
         let Self { member, outputs, monitor, .. } = self;
         if member.poll_timeout().is_some_and(|due| due <= now.instant) {
-            // A link's patience is how long it may be silent. It grows on a slow link, and the group's timeouts follow.
-            let patience = outputs.mesh().health().into_iter().map(|(peer, link)| (peer, link.patience)).collect();
-            member.group_mut().handle_patience(&patience, now);
+            // A link's adaptive timeout is how long it may be silent. It grows on a slow link, and the group's timeouts
+            // follow.
+            let adaptive_timeout =
+                outputs.mesh().health().into_iter().map(|(peer, link)| (peer, link.adaptive_timeout)).collect();
+            member.group_mut().handle_adaptive_timeout(&adaptive_timeout, now);
             member.handle_timeout(now);
         }
         monitor.sample(member, outputs, now);
@@ -392,7 +394,7 @@ impl Driver {
             Done::ReadLog(stored) => member.handle_stored_log(stored, now),
             Done::ReadArchive(peer, page) => member.handle_archive_read(peer, page),
             Done::ArchiveStored => member.handle_archive_stored(now),
-            Done::StanceSaved => member.group_mut().handle_stored(now),
+            Done::BootstrapStateSaved => member.group_mut().handle_stored(now),
             Done::State(outcome) => member.handle_outcome(outcome, now),
             // Trimming the log takes three jobs: measure what has expired, take it out of the search index, delete it.
             Done::Measured(used, expired) => {
@@ -482,7 +484,7 @@ impl Driver {
     fn carry_out_disk(&mut self, action: DiskAction, now: Now) {
         if let Some(storage) = &mut self.outputs.storage {
             storage.carry_out(action);
-        } else if matches!(action, DiskAction::StoreCharter(_) | DiskAction::StoreOrigin(_)) {
+        } else if matches!(action, DiskAction::StoreInitialConfig(_) | DiskAction::StoreOrigin(_)) {
             // The group asks for these two even without a disk, and then there is nothing to wait for.
             self.member.group_mut().handle_stored(now);
         }

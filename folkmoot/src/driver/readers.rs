@@ -15,7 +15,7 @@ use futures::FutureExt;
 use futures::future::{pending, select_all};
 use group::{News, Report};
 
-use super::backpressure::Patience;
+use super::backpressure::ReaderWait;
 use crate::events::{EventSender, Events, Item, events};
 
 /// A reader of events.
@@ -26,7 +26,7 @@ pub(crate) struct Reader {
     wants: Option<fn(&News) -> bool>,
     /// True unless it is the application's first stream or the gateway's.
     is_subscriber: bool,
-    patience: Patience,
+    wait: ReaderWait,
 }
 
 /// All readers of events.
@@ -48,7 +48,7 @@ impl Reader {
     /// Creates a reader of all events, and its stream.
     pub(crate) fn new() -> (Self, Events) {
         let (sender, events) = events();
-        (Self { sender, wants: None, is_subscriber: false, patience: Patience::default() }, events)
+        (Self { sender, wants: None, is_subscriber: false, wait: ReaderWait::default() }, events)
     }
 
     /// Creates a further reader of all events, and its stream.
@@ -137,20 +137,20 @@ impl Readers {
         let mut is_behind = false;
         // `waits` also begins and ends the wait for each reader, so the loop must visit all of them.
         for reader in &mut self.readers {
-            is_behind |= reader.patience.waits(reader.sender.is_full(), self.max_wait, now);
+            is_behind |= reader.wait.waits(reader.sender.is_full(), self.max_wait, now);
         }
         is_behind
     }
 
     /// Returns the time at which the earliest of the present waits reaches its limit.
     pub(super) fn poll_timeout(&self) -> Option<Instant> {
-        let earliest = self.readers.iter().filter_map(|reader| reader.patience.waits_since()).min()?;
+        let earliest = self.readers.iter().filter_map(|reader| reader.wait.waits_since()).min()?;
         Some(earliest + self.max_wait)
     }
 
     /// Waits until a reader for which the driver waits has taken some events. Without such a reader it waits for ever.
     pub(super) async fn room(&self) {
-        let full = self.readers.iter().filter(|reader| reader.patience.waits_since().is_some());
+        let full = self.readers.iter().filter(|reader| reader.wait.waits_since().is_some());
         let rooms: Vec<_> = full.map(|reader| reader.sender.room().boxed()).collect();
         // `select_all` panics on an empty list.
         if rooms.is_empty() {

@@ -58,7 +58,7 @@ fn details(member: &member::Member, storage: Option<&Storage>, now: Now) -> Deta
     let replaced = log.missing_voters().into_iter().filter(has_namesake).collect();
     let removed = log.missing_voters().into_iter().filter(|voter| group.register().is_barred(*voter)).collect();
 
-    let mut with_disks = if group.charter().is_none() { log.voters() } else { Vec::new() };
+    let mut with_disks = if group.initial_config().is_none() { log.voters() } else { Vec::new() };
     with_disks.retain(|voter| group.voter_view().has_disk(*voter));
 
     let voter_goal = match group.voter_goal() {
@@ -72,7 +72,11 @@ fn details(member: &member::Member, storage: Option<&Storage>, now: Now) -> Deta
         fixed_voters: log.fixed_voters(),
         voter_goal,
         // Programs of 0.1.6 expect no level without fixed voters, so there it appears only once the group has risen.
-        level: if group.charter().is_some() || Level::FOUR <= group.level() { Some(group.level()) } else { None },
+        level: if group.initial_config().is_some() || Level::FOUR <= group.level() {
+            Some(group.level())
+        } else {
+            None
+        },
         voter_names: sorted_names(log.voters(), group),
         voters_with_disks: sorted_names(with_disks, group),
         observer: group.is_observer(group.me().id) || group.voter_view().is_seated_observer(),

@@ -20,12 +20,12 @@ type Caller = oneshot::Sender<Result<Name, UserRefusal>>;
 pub(super) struct LocalUsers {
     users: BTreeMap<PeerId, LocalUser>,
     /// The answers that wait for `flush`.
-    answers: Vec<Answer>,
+    answers: Vec<UserAdmission>,
 }
 
 /// The name under which a user is admitted, or the reason for the refusal, with the caller that is to hear it.
 #[derive(Debug)]
-struct Answer {
+struct UserAdmission {
     caller: Caller,
     outcome: Result<Name, UserRefusal>,
 }
@@ -50,14 +50,14 @@ impl LocalUsers {
             Err(_) => self.users.remove(&id).and_then(|user| user.caller),
         };
         if let Some(caller) = caller {
-            self.answers.push(Answer { caller, outcome });
+            self.answers.push(UserAdmission { caller, outcome });
         }
     }
 
     /// Answers the callers whose users are admitted or refused. Call it after the events so far are delivered, so that
     /// the event of a user's arrival comes before the answer.
     pub(super) fn flush(&mut self) {
-        for Answer { caller, outcome } in self.answers.drain(..) {
+        for UserAdmission { caller, outcome } in self.answers.drain(..) {
             let _ = caller.send(outcome);
         }
     }

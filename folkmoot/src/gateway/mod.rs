@@ -88,7 +88,7 @@ pub(crate) enum GroupRequest {
 
 /// One connected client.
 #[derive(Debug)]
-struct Session {
+struct Connected {
     client: Client,
     from: SocketAddr,
     queue: Queue,
@@ -99,7 +99,7 @@ struct Session {
     busy: bool,
 }
 
-impl Session {
+impl Connected {
     fn other(&self) -> OtherEnd<'_> {
         other(self.from, self.client.asked())
     }
@@ -116,7 +116,7 @@ pub(crate) struct Gateway {
     /// Checks the clients' tokens.
     guard: Guard,
     /// The connected clients, by the ids that they have as users.
-    seats: BTreeMap<PeerId, Session>,
+    seats: BTreeMap<PeerId, Connected>,
     /// The times of the next checks: of unfinished frames, waiting frames, and clients that have not joined.
     dues: BTreeSet<(Instant, PeerId)>,
     requests: VecDeque<GroupRequest>,
@@ -155,7 +155,7 @@ impl Gateway {
                     queue.push(words::token());
                     client.ask_for_token();
                 }
-                self.seats.insert(id, Session { client, from, queue, due: None, busy: false });
+                self.seats.insert(id, Connected { client, from, queue, due: None, busy: false });
                 id
             }
             Input::Bytes(id, bytes) => {

@@ -52,8 +52,8 @@ impl Jobs<'_> {
     /// Like [`Node::finish_run`], and also records the details of the run.
     pub async fn finish_run(self, key: RunKey, claim: MessageId, code: u8, details: RunDetails) -> bool {
         let node = self.node;
-        // Only a group with fixed voters has a charter, and only such a group has once-keys.
-        if node.call(|cx| cx.member.group().charter().is_none()).await != Ok(false) {
+        // Only a group with fixed voters has an initial configuration, and only such a group has once-keys.
+        if node.call(|cx| cx.member.group().initial_config().is_none()).await != Ok(false) {
             return false;
         }
         let is_confirmed =

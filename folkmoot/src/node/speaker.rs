@@ -278,16 +278,16 @@ impl<'a> Speaker<'a> {
         let kept = self.node.call(move |cx| {
             let kept = cx.member.keep_once(from, &to, text, key, written_at, cx.now)?;
             // The caller waits a moment for an outcome that may come soon: the delivery, or a copy at another member.
-            let patience = match kept.state {
+            let longest_wait = match kept.state {
                 KeptState::Waiting if cx.member.chat().is_here(&to) => ATTEMPT_TIMEOUT,
                 KeptState::Waiting if cx.member.deliveries().is_depositing(&kept) => DEPOSIT_TIMEOUT,
                 _ => return Ok((kept, Duration::ZERO)),
             };
             cx.outputs.replies.await_attempt(kept.id, caller);
-            Ok::<_, KeepError>((kept, patience))
+            Ok::<_, KeepError>((kept, longest_wait))
         });
-        let (waiting, patience) = kept.await??;
-        let outcome = runtime::timeout(patience, &mut attempt).await.and_then(Result::ok);
+        let (waiting, longest_wait) = kept.await??;
+        let outcome = runtime::timeout(longest_wait, &mut attempt).await.and_then(Result::ok);
         // An outcome may arrive just after the timeout. It counts as told then, and becomes no event, so it is fetched
         // once more after the channel is closed.
         attempt.close();

@@ -55,7 +55,7 @@ impl Archive<'_> {
         self.await_facts().await?;
         let snapshot = self.0.call(|cx| {
             let group = cx.member.group();
-            let ids: BTreeSet<_> = group.history().pool().lines().map(|say| say.id).collect();
+            let ids: BTreeSet<_> = group.history().pool().records().map(|say| say.id).collect();
             (ids, group.backlog().waiting_lines())
         });
         let (ids, mut lines) = snapshot.await?;

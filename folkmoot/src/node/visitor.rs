@@ -50,7 +50,7 @@ impl Visitor {
 
     /// Returns true if its group was founded with `--voters`.
     pub fn has_fixed_voters(&self) -> bool {
-        self.0.charter.is_some()
+        self.0.initial_config.is_some()
     }
 
     /// Returns true if the directory has no history, as after the loss of its database.
@@ -90,9 +90,9 @@ impl Visitor {
 
     /// Returns what this directory knows of its group, for comparison with the peers' answers.
     fn kin(&self) -> Kin {
-        let Saved { identity, peers, restored, recovered, charter, .. } = &self.0;
+        let Saved { identity, peers, restored, recovered, initial_config, .. } = &self.0;
         let members = peers.iter().map(|(peer, _)| *peer).chain([identity.id()]);
-        Kin::new(members, &restored.register, charter.clone(), recovered.origin.clone().unwrap_or_default())
+        Kin::new(members, &restored.register, initial_config.clone(), recovered.origin.clone().unwrap_or_default())
     }
 }
 

@@ -29,7 +29,7 @@ impl Voters<'_> {
     /// Returns the voters that the group lacks for a quorum, or `None` if its voters are fixed.
     pub async fn awaited(self) -> Result<Option<Awaited>, Ended> {
         self.node
-            .call(|cx| cx.member.group().charter().is_none().then(|| cx.member.group().voter_view().awaited()))
+            .call(|cx| cx.member.group().initial_config().is_none().then(|| cx.member.group().voter_view().awaited()))
             .await
     }
 
@@ -64,7 +64,7 @@ impl Voters<'_> {
         self.node
             .call(move |cx| {
                 let group = cx.member.group();
-                group.charter().is_none() && group.history().log().voters().contains(&peer)
+                group.initial_config().is_none() && group.history().log().voters().contains(&peer)
             })
             .await
     }

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_channel::Sender;
-use group::service::{Charter, Level, MAX_STOPPING, Obstacle, Tag};
+use group::service::{InitialConfig, Level, MAX_STOPPING, Obstacle, Tag};
 use member::{Limit, Reading, Setup};
 use overlay::wording::OBSERVER;
 use store::Keep;
@@ -155,12 +155,14 @@ impl Extras {
         if self.never_founds() && config.leaders.is_empty() && !has_group {
             return Err(if self.is_observer { StartError::NothingToObserve } else { StartError::NothingToJoin });
         }
-        // The charter lists the founders of a group with fixed voters, so it has their number at the founding.
-        let stored = saved.and_then(|saved| saved.charter.as_ref()).map(|charter| charter.founders().len());
+        // The initial configuration lists the founders of a group with fixed voters, so it has their number at the
+        // founding.
+        let stored =
+            saved.and_then(|saved| saved.initial_config.as_ref()).map(|initial_config| initial_config.founders().len());
         let path = || config.data_dir.clone().unwrap_or_default();
         // Whether the number has changed since the founding is for the log or the peers to say.
         let may_have_changed = saved.is_some_and(|saved| {
-            saved.charter.as_ref().is_some_and(Charter::is_sealed)
+            saved.initial_config.as_ref().is_some_and(InitialConfig::is_sealed)
                 && (Level::ONE < saved.level || saved.restored.log.is_empty())
         });
         match (self.voters, stored) {

@@ -31,7 +31,7 @@ impl Needs {
             return Self::default();
         }
         let hosts = group.voters() + group.history().log().spares().len();
-        let possible_hosts = if group.charter().is_some() { hosts } else { 0 };
+        let possible_hosts = if group.initial_config().is_some() { hosts } else { 0 };
         Self { possible_hosts, expects_pages: member.chat().has_paged() }
     }
 }

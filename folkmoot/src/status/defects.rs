@@ -108,7 +108,7 @@ pub(crate) fn diagnose_own(group: &Group, report: AuditReport) -> Vec<Finding> {
     for folder in report.quarantined {
         let problem = format!("{name} has replaced a damaged store, which is in {}", folder.display());
         // With fixed voters such a member founds no group, so its history has come from another.
-        if group.history().log().voters().len() > 1 || group.charter().is_some() {
+        if group.history().log().voters().len() > 1 || group.initial_config().is_some() {
             findings.push(finding(FindingKind::Quarantined, problem));
         } else {
             let remedy = "that folder may be the only copy of the history, so keep it in a safe place elsewhere, and \

@@ -113,7 +113,7 @@ fn explain_absence(found: &mut Finding, member: &Member) {
         found.remedy = HEALING;
         return;
     }
-    let has_fixed_voters = group.charter().is_some();
+    let has_fixed_voters = group.initial_config().is_some();
     // If new members have all their names, the hosts are in reach, and only their old data directories are missing.
     if absent.iter().all(|voter| voter.has_namesake) {
         found.remedy = if has_fixed_voters { REPLACED } else { RESTARTED };

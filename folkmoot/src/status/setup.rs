@@ -24,7 +24,7 @@ const RECENT: Duration = Duration::from_secs(24 * 3600);
 pub(crate) fn sole_worker(member: &Member, now: Now) -> Option<Finding> {
     let group = member.group();
     let hosts = group.voters() + group.history().log().spares().len();
-    if group.charter().is_none() || hosts < 2 {
+    if group.initial_config().is_none() || hosts < 2 {
         return None;
     }
     // Without a quorum, most hosts are out of reach. One that has only just arrived has not told of its job.

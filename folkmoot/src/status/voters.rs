@@ -18,7 +18,7 @@ pub(crate) fn blame_missing(findings: &mut [Finding], group: &Group) {
     for found in findings.iter_mut().filter(|found| found.kind == FindingKind::QuorumAtRisk && !missing.is_empty()) {
         found.problem += &format!(", because it already lacks {}", list(&missing));
         // After a takeover, the missing voter may be one that was given up and must not come back as it was.
-        if group.charter().is_some() {
+        if group.initial_config().is_some() {
             found.problem += &outage::removed_voters(group);
             found.remedy = "start a member with an empty data directory and the same options, which replaces the \
                             missing voter; if that voter is only down, and no takeover has given it up, start that \
@@ -96,7 +96,7 @@ pub(crate) fn diagnose_seated_observer(group: &Group) -> Option<Finding> {
 pub(crate) fn diagnose_lone_founder(group: &Group, has_seed: bool) -> Option<Finding> {
     let log = group.history().log();
     let me = group.me().id;
-    let may_found = group.charter()?.founders().contains(&me) || log.voters().contains(&me);
+    let may_found = group.initial_config()?.founders().contains(&me) || log.voters().contains(&me);
     let has_spare = group.voters() == 1 && group.level() >= Level::TWO && !log.spares().is_empty();
     if has_seed || !may_found || !has_spare {
         return None;

@@ -137,7 +137,7 @@ impl Archive<'_> {
         last: Vec<group::Entry>,
     ) -> impl Future<Output = Result<Vec<group::Entry>, HistoryError>> + Send + use<> {
         let pick = |index, entry: &Entry<PeerId>| match entry {
-            Entry::Line(say) => own_entry(index, say),
+            Entry::Record(say) => own_entry(index, say),
             _ => None,
         };
         let picked = self.0.pick(from.number() - 1, memory.saturating_sub(1), most, pick);

@@ -14,8 +14,8 @@ use chat::ArchivePage;
 use futures::FutureExt as _;
 use futures::channel::oneshot;
 use futures::future::{BoxFuture, ready};
-use group::service::{Charter, Origin, Progress};
-use history::{DisplacedRead, Entries, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, Read, Say};
+use group::service::{InitialConfig, Origin, Progress};
+use history::{DisplacedRead, Entries, LogRecord, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, Read};
 use member::Barrier;
 use member::board::StoredLog;
 use member::state::Outcome;
@@ -58,7 +58,7 @@ pub(crate) enum Job {
     /// left.
     NoteLimit,
     /// Store the ids of the founders, which identify a group with fixed voters.
-    SaveCharter(Charter),
+    SaveInitialConfig(InitialConfig),
     /// Store what identifies a restored group without fixed voters.
     SaveOrigin(Origin),
     /// Sync for the state machine, and report the confirmed index that the disk has.
@@ -85,7 +85,7 @@ pub(crate) enum Job {
 pub(crate) enum Done {
     ReadForPeer(Read<PeerId>, Continuation),
     /// The messages are `None` if they could not be read.
-    ReadDisplaced(DisplacedRead, Option<Vec<Say>>),
+    ReadDisplaced(DisplacedRead, Option<Vec<LogRecord>>),
     ReadLog(StoredLog),
     ReadArchive(PeerId, Option<ArchivePage>),
     ArchiveStored,
@@ -100,8 +100,8 @@ pub(crate) enum Done {
     Erasing(Erasure),
     /// An erasure has ended, with false if it has failed.
     Erased(bool),
-    /// A charter or an origin is on the disk.
-    StanceSaved,
+    /// An initial configuration or an origin is on the disk.
+    BootstrapStateSaved,
     /// The disk has passed a barrier. `is_stored` is false if the write before it has failed.
     Flushed {
         barrier: Barrier,
@@ -130,7 +130,7 @@ impl Job {
             self,
             Self::Delete(_)
                 | Self::NoteLimit
-                | Self::SaveCharter(_)
+                | Self::SaveInitialConfig(_)
                 | Self::SaveOrigin(_)
                 | Self::Sync
                 | Self::Probe
@@ -198,11 +198,11 @@ impl Job {
                 }
             }),
             Self::SaveOrigin(origin) => {
-                then(upkeep.save_origin(origin), |done| done.map_or(Done::Nothing, |_| Done::StanceSaved))
+                then(upkeep.save_origin(origin), |done| done.map_or(Done::Nothing, |_| Done::BootstrapStateSaved))
             }
-            Self::SaveCharter(charter) => {
-                then(upkeep.save_charter(charter), |done| done.map_or(Done::Nothing, |_| Done::StanceSaved))
-            }
+            Self::SaveInitialConfig(initial_config) => then(upkeep.save_initial_config(initial_config), |done| {
+                done.map_or(Done::Nothing, |_| Done::BootstrapStateSaved)
+            }),
             Self::Sync => then(upkeep.sync(), |confirmed| Done::State(Outcome::Synced(confirmed.unwrap_or(0)))),
             Self::Probe => then(upkeep.sync(), |_| Done::Nothing),
             Self::Quarantine => then(store.quarantine(), |()| Done::Nothing),

@@ -152,7 +152,7 @@ impl Storage {
                 self.push(Job::AwaitArchive { submitted: Instant::now() });
             }
             DiskAction::ReadDisplaced(read) => self.push(Job::ReadDisplaced(read)),
-            DiskAction::StoreCharter(charter) => self.push(Job::SaveCharter(charter)),
+            DiskAction::StoreInitialConfig(initial_config) => self.push(Job::SaveInitialConfig(initial_config)),
             DiskAction::StoreOrigin(origin) => self.push(Job::SaveOrigin(origin)),
             DiskAction::StoreWitness { record, is_urgent } => {
                 self.store.upkeep().save_witness(record);
@@ -429,7 +429,7 @@ impl Storage {
 #[cfg(test)]
 mod tests {
     use bytes::Bytes;
-    use history::{MessageId, Say, Session};
+    use history::{LogRecord, MessageId, Session};
     use uuid::Uuid;
 
     use super::*;
@@ -441,7 +441,7 @@ mod tests {
         let (mut storage, _events, _) = open();
         let id = MessageId { session: Session::new(Uuid::from_u128(7)), number: 0 };
         let line =
-            Say { id, lamport: 1, after: None, heads: Vec::new(), body: Bytes::from_static(b"Hi"), author: None };
+            LogRecord { id, lamport: 1, after: None, heads: Vec::new(), body: Bytes::from_static(b"Hi"), author: None };
         storage.carry_out(DiskAction::Keep(line.into()));
         runtime::block_on(storage.close());
         let (_storage, _events, saved) = open();

@@ -89,7 +89,7 @@ impl Overflow {
 #[cfg(test)]
 mod tests {
     use bytes::Bytes;
-    use history::{MessageId, Say, Session};
+    use history::{LogRecord, MessageId, Session};
     use uuid::Uuid;
 
     use super::*;
@@ -102,7 +102,7 @@ mod tests {
         let mut submitted = 0;
         while overflow.refusal().is_none() {
             let id = MessageId { session: Session::new(Uuid::from_u128(7)), number: submitted as u64 };
-            let line = Say { id, lamport: 1, after: None, heads: Vec::new(), body: body.clone(), author: None };
+            let line = LogRecord { id, lamport: 1, after: None, heads: Vec::new(), body: body.clone(), author: None };
             overflow.submit(Batch { pool_add: vec![line], ..Batch::default() }, false, &opened.store);
             submitted += 1;
             assert!(submitted << 20 < 2 * MAX_BEHIND_BYTES, "the member still waits for the disk");

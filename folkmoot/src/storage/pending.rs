@@ -10,7 +10,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use history::{MessageId, Op, Say, Session, Write};
+use history::{LogRecord, MessageId, Op, Session, Write};
 use overlay::PeerId;
 use store::Batch;
 
@@ -18,7 +18,7 @@ use store::Batch;
 #[derive(Debug, Default)]
 pub(super) struct Pending {
     /// The messages that the next batch adds.
-    unwritten: BTreeMap<MessageId, Say>,
+    unwritten: BTreeMap<MessageId, LogRecord>,
     /// The messages that earlier batches have added.
     written: BTreeSet<MessageId>,
     /// The written messages that the next batch deletes, because they are confirmed by now.
@@ -30,13 +30,13 @@ pub(super) struct Pending {
 
 impl Pending {
     /// Begins with the messages that the disk has from the last run.
-    pub(super) fn new(written: &[Say]) -> Self {
+    pub(super) fn new(written: &[LogRecord]) -> Self {
         Self { written: written.iter().map(|say| say.id).collect(), ..Self::default() }
     }
 
     pub(super) fn add(&mut self, messages: &history::Batch) {
         self.has_placeholders |= messages.bodies().any(history::is_withheld);
-        self.unwritten.extend(messages.lines().map(|say| (say.id, say)));
+        self.unwritten.extend(messages.records().map(|say| (say.id, say)));
     }
 
     /// Forgets the messages with these numbers from one run of an author.
@@ -54,7 +54,7 @@ impl Pending {
     /// After a crash in between, the stored pool would still have the writes that were meant for the former history.
     /// They would be confirmed in the new one, and overwrite newer values there.
     pub(super) fn must_precede(&self, write: &Write<PeerId>) -> bool {
-        self.has_placeholders || write.ops.iter().any(|op| matches!(op, Op::Left(_)))
+        self.has_placeholders || write.ops.iter().any(|op| matches!(op, Op::Abandon(_)))
     }
 
     /// Returns a batch with all changes since the last one.

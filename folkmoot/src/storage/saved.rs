@@ -8,9 +8,9 @@
 //! be read. A part on which safety depends fails the start.
 
 use chat::{Record, StoredAuthor};
-use group::service::{Charter, Level};
-use group::{Recovered, Restored, extension};
-use history::{Entry, Gaps, Index, MAX_MESSAGE_BYTES, Say};
+use group::service::{InitialConfig, Level};
+use group::{Recovered, Restored, layer};
+use history::{Entry, Gaps, Index, LogRecord, MAX_MESSAGE_BYTES};
 use overlay::{Address, Incarnation, PeerId};
 use secure::Identity;
 use store::{Found, Store, Unusable};
@@ -42,7 +42,7 @@ pub(crate) struct Saved {
     /// The authors in the history, so that they can be written to while they are away.
     pub(crate) authors: Vec<StoredAuthor>,
     /// The founders, if the group has fixed voters.
-    pub(crate) charter: Option<Charter>,
+    pub(crate) initial_config: Option<InitialConfig>,
     pub(crate) level: Level,
     /// The index after which the disk has all entries.
     pub(crate) log_base: u64,
@@ -65,7 +65,7 @@ impl Saved {
         let address = own.into_iter().map(|(_, address)| address).next();
         let restored = Restored { log: durable, pool, recent, epoch, register };
         let recovered = store.recovered().clone();
-        let charter = store.charter().cloned();
+        let initial_config = store.initial_config().cloned();
         let level = store.level();
         Ok(Self {
             identity,
@@ -76,7 +76,7 @@ impl Saved {
             recovered,
             records,
             authors,
-            charter,
+            initial_config,
             level,
             log_base: first,
             gaps,
@@ -90,7 +90,7 @@ impl Saved {
 }
 
 /// Returns the chat messages among the last confirmed entries. The stored log begins after the index `base`.
-async fn recent_messages(store: &Store, base: u64, confirmed: u64) -> Vec<(Index, Say)> {
+async fn recent_messages(store: &Store, base: u64, confirmed: u64) -> Vec<(Index, LogRecord)> {
     let from = base.max(confirmed.saturating_sub(LOOK_BACK));
     let entries = store.entries_after(from, LOOK_BACK as usize, MAX_MESSAGE_BYTES).await;
     let entries = entries
@@ -98,7 +98,7 @@ async fn recent_messages(store: &Store, base: u64, confirmed: u64) -> Vec<(Index
         .unwrap_or_default();
     let indexed = (from + 1..=confirmed).filter_map(Index::new).zip(entries.iter());
     let messages = indexed.filter_map(|(index, entry)| match &*entry {
-        Entry::Line(say) if extension::is_chat(&say.body) => Some((index, say.clone())),
+        Entry::Record(say) if layer::is_chat(&say.body) => Some((index, say.clone())),
         _ => None,
     });
     messages.collect()

@@ -16,7 +16,7 @@ use async_channel::{Receiver, Sender};
 use bytes::{Buf as _, Bytes};
 use chat::{TAG_ANSWER, TAG_FILE_REQUEST, TAG_GUEST_COMMAND, TAG_STATE_REQUEST};
 use futures::channel::oneshot;
-use group::extension::header;
+use group::layer::header;
 use overlay::{Class, PeerId};
 use transport::{Batch, Mesh, runtime};
 

@@ -24,9 +24,9 @@
 //!
 //! The *history* is the replicated log, and the *voters* are the members whose quorum confirms its entries. A group
 //! with *fixed voters* has a set number of *seats* for them, and a *spare* is a member that could take one. Such a
-//! group is identified by its *charter*, the ids of its founders, and has a *level*, the version of its rules. The
-//! application holds a *guard* while it works under the lease. A *note* is a log entry in which the leader records
-//! something for the group itself.
+//! group is identified by its *initial configuration*, the ids of its founders, and has a *level*, the version of its
+//! rules. The application holds a *guard* while it works under the lease. A *note* is a log entry in which the leader
+//! records something for the group itself.
 
 mod receive;
 mod removals;
@@ -105,8 +105,8 @@ pub(super) struct Engine {
 
 impl Engine {
     /// Creates the parts. A peer without an address to join through founds a group at once, if it may. It may not if it
-    /// was told only to join, or while the gate is *closed*: it lacks a charter that it needs, or its number of voters
-    /// is in doubt.
+    /// was told only to join, or while the gate is *closed*: it lacks an initial configuration that it needs, or its
+    /// number of voters is in doubt.
     pub(super) fn new(settings: Settings, service: Option<Service>, now: Now) -> Self {
         let gate = Gate::new(&settings, service.as_ref(), now.instant);
         let joins_only = gate.bootstrap.joins_only();
@@ -122,7 +122,7 @@ impl Engine {
         layers.suspension.remember(remembered);
         let has_disk = settings.disk.is_some();
         let mut outbox = Outbox::default();
-        let (timeline, fold) = Timeline::new(settings, gate.charter().is_some(), &mut outbox, now.instant);
+        let (timeline, fold) = Timeline::new(settings, gate.initial_config().is_some(), &mut outbox, now.instant);
         let mut engine = Self {
             cx: Context { now, timeline, outbox },
             members,
@@ -297,7 +297,7 @@ impl Engine {
             if peer == self.members.me().id { versions.is_observer } else { versions.has_role(peer, OBSERVER) };
         // Without fixed voters everybody may vote. And a voter that restarts as an observer stays a full voter until it
         // has handed its seat over, or the group could lose its quorum (decision 30).
-        says_so && self.gate.charter().is_some() && !self.cx.timeline.history().log().voters().contains(&peer)
+        says_so && self.gate.initial_config().is_some() && !self.cx.timeline.history().log().voters().contains(&peer)
     }
 
     // Event routing.
@@ -340,7 +340,7 @@ impl Engine {
         // Whoever leads carries on a change of the level or of the number of voters, so that both outlast their leader.
         // One that is leaving lets its successor change the voters.
         let level = self.voting.fold().level();
-        if self.gate.charter().is_some() {
+        if self.gate.initial_config().is_some() {
             self.gate.upgrade.put_note(level, self.members.partners().iter().copied(), &mut self.cx);
         }
         if intent == Intent::Stay {

@@ -6,23 +6,23 @@
 //! election with d. The gate therefore *blocks* each newly reachable peer, which hides it from all other parts of this
 //! member, until the peer has shown two things:
 //!
-//! - Its *stance*, which says what history it is bound to, names the same sealed *charter*. That is the initial
-//!   configuration: the ids of the founders, *sealed* once all of them have stored it.
+//! - Its *bootstrap state*, which says what history it is bound to, names the same sealed *initial configuration*. That
+//!   is the initial configuration: the ids of the founders, *sealed* once all of them have stored it.
 //! - It understands the *level*, the version of the group's rules, to which this member is bound. Peers that read one
 //!   log by different rules would disagree.
 //!
-//! A *blank* peer, which has no history, learns the charter from this member's stance, stores it, and then passes. A
-//! peer with another history, a *foreigner*, never will. It is *refused*: a [`Duty`] tells the driver, which does the
-//! I/O, to deny it links for a while. So is a peer that is too old.
+//! A *blank* peer, which has no history, learns the initial configuration from this member's bootstrap state, stores
+//! it, and then passes. A peer with another history, a *foreigner*, never will. It is *refused*: a [`DriverAction`]
+//! tells the driver, which does the I/O, to deny it links for a while. So is a peer that is too old.
 //!
-//! All this applies while the member is *strict*: it insists on fixed voters, has a charter, or has been offered one.
-//! Any other member blocks only peers that are too old for its level, or whose hello names an outdated release. A group
-//! that is *restored* from a backup gets a new charter, so the hosts of the old group are foreigners to it. Without
-//! fixed voters, it gets a new *origin* instead, which takes the place of the charter here, and makes its members
-//! strict.
+//! All this applies while the member is *strict*: it insists on fixed voters, has an initial configuration, or has been
+//! offered one. Any other member blocks only peers that are too old for its level, or whose hello names an outdated
+//! release. A group that is *restored* from a backup gets a new initial configuration, so the hosts of the old group
+//! are foreigners to it. Without fixed voters, it gets a new *origin* instead, which takes the place of the initial
+//! configuration here, and makes its members strict.
 //!
 //! The gate also owns the parts whose messages pass while a peer is blocked. The child module `obstacles` decides what
-//! this member does if it is the one that cannot get in. See `docs/decisions/021-charter-and-pledges.md` and
+//! this member does if it is the one that cannot get in. See `docs/decisions/021-initial_config-and-votes.md` and
 //! `024-levels.md`.
 
 mod obstacles;
@@ -43,21 +43,21 @@ use super::upgrade::Upgrade;
 use super::witness::Witness;
 use crate::envelope::{Envelope, Hello, OBSERVER};
 use crate::message::Message;
-use crate::service::bootstrap::{Bootstrap, GroupOnOffer, Stance};
+use crate::service::bootstrap::{Bootstrap, BootstrapState, GroupOnOffer};
 use crate::service::foreigners::Foreigners;
 use crate::service::level::Levels;
 use crate::service::locked_out::LockedOut;
-use crate::service::{Charter, Duty, Foreigner, Level, Relation, Service};
+use crate::service::{DriverAction, Foreigner, InitialConfig, Level, Relation, Service};
 
 /// The child module logs under this module's path, so that one filter selects all of the gate's events.
 const LOG_TARGET: &str = module_path!();
 
-/// The interval at which a blocked peer is asked for its stance. The question is repeated because a relay may lose it,
-/// and because the stance changes while a group is founded.
+/// The interval at which a blocked peer is asked for its bootstrap state. The question is repeated because a relay may
+/// lose it, and because the bootstrap state changes while a group is founded.
 const ASK_INTERVAL: Duration = Duration::from_millis(250);
 
-/// The number of questions after which a peer that has not reported its stance or its level counts as too old to do so.
-/// Old versions drop the messages that they do not know, so only their silence identifies them.
+/// The number of questions after which a peer that has not reported its bootstrap state or its level counts as too old
+/// to do so. Old versions drop the messages that they do not know, so only their silence identifies them.
 const MAX_UNANSWERED: u32 = 6;
 
 /// How long a peer with another history gets no link. Then it is asked again, in case it was misjudged.
@@ -73,7 +73,7 @@ const MAX_REFUSED: usize = 1_024;
 /// Decides which reachable peers the other parts of this member may see.
 #[derive(Clone, Debug)]
 pub(super) struct Gate {
-    /// This member's stance and those of its peers, from which it founds or adopts a charter.
+    /// This member's bootstrap state and those of its peers, from which it founds or adopts an initial configuration.
     pub(super) bootstrap: Bootstrap,
     /// The level to which this member is bound, and the levels that its peers understand.
     pub(super) upgrade: Upgrade,
@@ -106,13 +106,14 @@ pub(super) struct Gate {
     warned_addresses: BTreeSet<Address>,
     /// The addresses of the other members of this member's own group, as of its last run.
     member_addresses: Vec<Address>,
-    /// How long a blank member waits for the addresses that it was given, after the first offer of a charter.
+    /// How long a blank member waits for the addresses that it was given, after the first offer of an initial
+    /// configuration.
     choice_timeout: Duration,
     /// The end of that wait, once it has begun.
     choose_by: Option<Instant>,
     /// The time until which this member listens for spares before it founds a group with one voter.
     listens_until: Option<Instant>,
-    duties: VecDeque<Duty>,
+    actions: VecDeque<DriverAction>,
 }
 
 /// A reachable peer that the other parts do not see.
@@ -120,11 +121,11 @@ pub(super) struct Gate {
 pub(super) struct BlockedPeer {
     pub(super) info: PeerInfo,
     pub(super) path: Path,
-    /// How often it has been asked for its stance over its present link.
+    /// How often it has been asked for its bootstrap state over its present link.
     questions: u32,
 }
 
-/// Whether the receiver of a stance is to send its own in return.
+/// Whether the receiver of a bootstrap state is to send its own in return.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Reply {
     Wanted,
@@ -132,22 +133,23 @@ pub(super) enum Reply {
 }
 
 impl Gate {
-    /// Creates the gate. A driver that passes no [`Service`] cannot store a charter, so its voters are never fixed.
+    /// Creates the gate. A driver that passes no [`Service`] cannot store an initial configuration, so its voters are
+    /// never fixed.
     pub(super) fn new(settings: &Settings, service: Option<&Service>, now: Instant) -> Self {
         let is_blank = settings.disk.as_ref().is_none_or(|disk| disk.log.is_empty());
         // A member without a history insists on the number of voters that it was given (`Blank`), or else joins a group
-        // of either kind (`Open`). A history without a charter has no fixed voters.
-        let stance = match service {
-            Some(Service { charter: Some(charter), .. }) => Stance::Bound(charter.clone()),
-            Some(Service { voters, .. }) if is_blank => voters.map_or(Stance::Open, Stance::Blank),
-            _ => Stance::Unfixed,
+        // of either kind (`Open`). A history without an initial configuration has no fixed voters.
+        let bootstrap_state = match service {
+            Some(Service { initial_config: Some(initial_config), .. }) => BootstrapState::Bound(initial_config.clone()),
+            Some(Service { voters, .. }) if is_blank => voters.map_or(BootstrapState::Open, BootstrapState::Blank),
+            _ => BootstrapState::Unfixed,
         };
-        let is_blank_with_voters = matches!(stance, Stance::Blank(_));
+        let is_blank_with_voters = matches!(bootstrap_state, BootstrapState::Blank(_));
         let level = service.map(|service| service.level).unwrap_or_default();
-        let listens = listens_for_spares(&stance, &settings.seeds, &settings.me.address);
+        let listens = listens_for_spares(&bootstrap_state, &settings.seeds, &settings.me.address);
         // The timeout allows for the dial that follows a spare's longest pause.
         let listens_until = if listens { Some(now + LONGEST_REDIAL_PAUSE + settings.timeout) } else { None };
-        let mut bootstrap = Bootstrap::new(settings.me.id, stance);
+        let mut bootstrap = Bootstrap::new(settings.me.id, bootstrap_state);
         bootstrap.set_listening(listens);
         if is_blank && service.is_some_and(|service| service.joins_only) {
             bootstrap.join_only();
@@ -172,27 +174,27 @@ impl Gate {
             choice_timeout: settings.timeout,
             choose_by: None,
             listens_until,
-            duties: VecDeque::new(),
+            actions: VecDeque::new(),
         }
     }
 
-    /// Returns this member's charter, once it is sealed and stored.
-    pub(super) fn charter(&self) -> Option<&Charter> {
-        self.bootstrap.stance().sealed()
+    /// Returns this member's initial configuration, once it is sealed and stored.
+    pub(super) fn initial_config(&self) -> Option<&InitialConfig> {
+        self.bootstrap.bootstrap_state().sealed()
     }
 
     /// Returns true if this member has a group, and its voters are not fixed.
     pub(super) fn is_unfixed(&self) -> bool {
-        self.bootstrap.stance().origin().is_some()
+        self.bootstrap.bootstrap_state().origin().is_some()
     }
 
-    /// Returns what identifies this member's group: its charter, or its origin in that form.
-    pub(super) fn group(&self) -> Option<&Charter> {
-        self.bootstrap.stance().group()
+    /// Returns what identifies this member's group: its initial configuration, or its origin in that form.
+    pub(super) fn group(&self) -> Option<&InitialConfig> {
+        self.bootstrap.bootstrap_state().group()
     }
 
-    /// Returns true while this member may neither join nor found a group. Either it needs a charter and has none, or
-    /// its group is not known ever to have had the number of voters that it was started with.
+    /// Returns true while this member may neither join nor found a group. Either it needs an initial configuration and
+    /// has none, or its group is not known ever to have had the number of voters that it was started with.
     pub(super) fn is_closed(&self) -> bool {
         (self.bootstrap.is_strict() && self.group().is_none()) || self.resize.mismatch().is_some()
     }
@@ -210,10 +212,10 @@ impl Gate {
         self.blocked.get(&peer).map(|peer| &peer.info)
     }
 
-    /// Blocks a reachable peer, and begins to ask it for its stance.
+    /// Blocks a reachable peer, and begins to ask it for its bootstrap state.
     pub(super) fn block(&mut self, info: PeerInfo, path: Path, cx: &mut Context) {
         self.foreigners.handle_reachable(&info);
-        self.send_stance(vec![info.id], Reply::Wanted, &mut cx.outbox);
+        self.send_bootstrap_state(vec![info.id], Reply::Wanted, &mut cx.outbox);
         self.ask_at.get_or_insert(cx.now.instant + ASK_INTERVAL);
         self.blocked.insert(info.id, BlockedPeer { info, path, questions: 0 });
     }
@@ -234,7 +236,7 @@ impl Gate {
             return false;
         }
         self.dropped.insert(peer, now);
-        self.duties.push_back(Duty::Disconnect(peer));
+        self.actions.push_back(DriverAction::Disconnect(peer));
         true
     }
 
@@ -255,24 +257,31 @@ impl Gate {
         self.blocked.remove(&peer).is_some() || self.outdated.remove(&peer).is_some()
     }
 
-    /// Handles the stance of a reachable peer, and sends this member's in return if the peer wants that.
-    pub(super) fn handle_bootstrap_state(&mut self, from: &PeerInfo, stance: Stance, reply: Reply, cx: &mut Context) {
+    /// Handles the bootstrap state of a reachable peer, and sends this member's in return if the peer wants that.
+    pub(super) fn handle_bootstrap_state(
+        &mut self,
+        from: &PeerInfo,
+        bootstrap_state: BootstrapState,
+        reply: Reply,
+        cx: &mut Context,
+    ) {
         if reply == Reply::Wanted {
-            self.send_stance(vec![from.id], Reply::Unwanted, &mut cx.outbox);
+            self.send_bootstrap_state(vec![from.id], Reply::Unwanted, &mut cx.outbox);
         }
-        if self.bootstrap.is_foreign(&stance) {
-            self.refuse_foreigner(from, &stance, cx);
+        if self.bootstrap.is_foreign(&bootstrap_state) {
+            self.refuse_foreigner(from, &bootstrap_state, cx);
         } else if !self.upgrade.accepts(from.id) {
             self.refuse_older(from, cx.now.instant);
         }
-        self.bootstrap.handle_report(from.id, stance);
+        self.bootstrap.handle_report(from.id, bootstrap_state);
     }
 
-    /// Notes that the charter of a [`Duty::Store`] is on disk. Only then does it become the stance that peers are told,
-    /// because a founder that forgot it in a crash could bind itself to a second one.
+    /// Notes that the initial configuration of a [`DriverAction::Store`] is on disk. Only then does it become the
+    /// bootstrap state that peers are told, because a founder that forgot it in a crash could bind itself to a second
+    /// one.
     pub(super) fn handle_stored(&mut self, outbox: &mut Outbox) {
         self.bootstrap.handle_stored();
-        self.send_stance(self.blocked.keys().copied().collect(), Reply::Wanted, outbox);
+        self.send_bootstrap_state(self.blocked.keys().copied().collect(), Reply::Wanted, outbox);
     }
 
     /// Does the work that is due. Returns the next peer that may pass, which then is not blocked any more.
@@ -284,13 +293,14 @@ impl Gate {
         let refused_before = self.refused_until.len();
         self.refused_until.retain(|_, until| now < *until);
         let has_any_expired = self.refused_until.len() < refused_before;
-        // Links are closed only with the next round, so that the peer first gets this member's stance and learns why.
+        // Links are closed only with the next round, so that the peer first gets this member's bootstrap state and
+        // learns why.
         let must_close_links = is_round_due && self.has_links_to_close;
         // Only a strict member denies links. A duty replaces the driver's whole set of refused peers, so one is also
         // due when a refusal has expired.
         if self.bootstrap.is_strict() && (has_any_expired || must_close_links) {
             self.has_links_to_close = false;
-            self.duties.push_back(Duty::Refuse(self.refused_until.keys().copied().collect()));
+            self.actions.push_back(DriverAction::Refuse(self.refused_until.keys().copied().collect()));
         }
 
         if is_round_due {
@@ -298,7 +308,7 @@ impl Gate {
             for blocked in self.blocked.values_mut() {
                 blocked.questions = blocked.questions.saturating_add(1);
             }
-            self.send_stance(self.blocked.keys().copied().collect(), Reply::Wanted, &mut cx.outbox);
+            self.send_bootstrap_state(self.blocked.keys().copied().collect(), Reply::Wanted, &mut cx.outbox);
         }
         let accepted = self.blocked.keys().copied().find(|peer| self.accepts(*peer))?;
         self.blocked.remove(&accepted)
@@ -309,15 +319,15 @@ impl Gate {
     pub(super) fn poll_bound(&mut self, admitted: impl Iterator<Item = PeerId>, outbox: &mut Outbox) -> bool {
         let has_risen = self.upgrade.poll_bound();
         if has_risen {
-            self.duties.push_back(Duty::Require(self.upgrade.own().bound));
+            self.actions.push_back(DriverAction::Require(self.upgrade.own().bound));
             self.send_levels(admitted.collect(), outbox);
         }
         has_risen
     }
 
     /// Returns the next action for the driver.
-    pub(super) fn poll_duty(&mut self) -> Option<Duty> {
-        self.duties.pop_front().or_else(|| self.witness.poll_duty())
+    pub(super) fn poll_driver_action(&mut self) -> Option<DriverAction> {
+        self.actions.pop_front().or_else(|| self.witness.poll_driver_action())
     }
 
     pub(super) fn poll_timeout(&self) -> Option<Instant> {
@@ -337,37 +347,38 @@ impl Gate {
 
     /// Takes the version in a reachable peer's hello. Without fixed voters, peers do not report their levels unasked.
     pub(super) fn handle_version(&mut self, from: PeerId, version: &str) {
-        if self.charter().is_none() && !is_outdated(version) {
+        if self.initial_config().is_none() && !is_outdated(version) {
             self.upgrade.handle_report(from, Levels { understood: level_of(version), bound: Level::ONE });
         }
     }
 
-    /// Tells peers the group's number of voters, unless the charter already says all about it.
+    /// Tells peers the group's number of voters, unless the initial configuration already says all about it.
     pub(super) fn send_counts(&self, to: Vec<PeerId>, outbox: &mut Outbox) {
         if let Some(counts) = self.resize.announcement() {
             outbox.multicast(to, Message::Envelope(Envelope::Counts(counts)));
         }
     }
 
-    /// Sends this member's stance. That may open the receiver's gate, so all that it must know by then is sent first.
-    fn send_stance(&self, to: Vec<PeerId>, reply: Reply, outbox: &mut Outbox) {
+    /// Sends this member's bootstrap state. That may open the receiver's gate, so all that it must know by then is sent
+    /// first.
+    fn send_bootstrap_state(&self, to: Vec<PeerId>, reply: Reply, outbox: &mut Outbox) {
         // A peer whose disk has gone back to an earlier state must learn that before it forms a quorum with this one.
         for peer in &to {
             self.witness.testify(*peer, outbox);
         }
         self.send_levels(to.clone(), outbox);
-        let own = self.bootstrap.stance().clone();
-        if matches!(own, Stance::Restored(_)) && reply == Reply::Wanted {
-            // A member of 0.1.6 cannot read this stance, and would never answer. So the question follows in the stance
-            // of a blank member, which the others ignore after the true one.
-            outbox.multicast(to.clone(), Message::Envelope(Envelope::Stance(own, false)));
-            outbox.multicast(to, Message::Envelope(Envelope::Stance(Stance::Open, true)));
+        let own = self.bootstrap.bootstrap_state().clone();
+        if matches!(own, BootstrapState::Restored(_)) && reply == Reply::Wanted {
+            // A member of 0.1.6 cannot read this bootstrap state, and would never answer. So the question follows in
+            // the bootstrap state of a blank member, which the others ignore after the true one.
+            outbox.multicast(to.clone(), Message::Envelope(Envelope::BootstrapState(own, false)));
+            outbox.multicast(to, Message::Envelope(Envelope::BootstrapState(BootstrapState::Open, true)));
         } else {
-            outbox.multicast(to, Message::Envelope(Envelope::Stance(own, reply == Reply::Wanted)));
+            outbox.multicast(to, Message::Envelope(Envelope::BootstrapState(own, reply == Reply::Wanted)));
         }
     }
 
-    /// Has the driver store the charter or origin that this member founds or adopts, once there is one.
+    /// Has the driver store the initial configuration or origin that this member founds or adopts, once there is one.
     fn advance_bootstrap(&mut self, now: Instant) {
         // This needs no timer, because a member that may not join yet wakes every heartbeat.
         self.bootstrap.set_listening(self.listens_until.is_some_and(|until| now < until));
@@ -379,42 +390,47 @@ impl Gate {
                 self.bootstrap.stop_waiting();
             }
         }
-        let Some(stance) = self.bootstrap.poll_store() else { return };
+        let Some(bootstrap_state) = self.bootstrap.poll_store() else { return };
         let groups = self.bootstrap.groups_on_offer();
         if groups.len() > 1
-            && let Some(chosen) = groups.iter().find(|group| Some(group.charter) == stance.group())
+            && let Some(chosen) = groups.iter().find(|group| Some(group.initial_config) == bootstrap_state.group())
         {
             warn!("several groups answer, and this new member joins {}", self.describe_offer(chosen));
         }
-        // A founder that seals its pledge founds the group, and has no way back to an earlier release to lose.
-        if let Some(charter) = stance.sealed()
-            && matches!(self.bootstrap.stance(), Stance::Bound(_))
+        // A founder that seals its bootstrap vote founds the group, and has no way back to an earlier release to lose.
+        if let Some(initial_config) = bootstrap_state.sealed()
+            && matches!(self.bootstrap.bootstrap_state(), BootstrapState::Bound(_))
         {
-            self.upgrade.found(charter.founders().iter().copied().filter(|founder| *founder != self.bootstrap.me()));
+            self.upgrade
+                .found(initial_config.founders().iter().copied().filter(|founder| *founder != self.bootstrap.me()));
         }
-        match stance {
-            Stance::Bound(charter) => self.duties.push_back(Duty::Store(charter)),
-            unfixed => self.duties.extend(unfixed.origin().cloned().map(Duty::StoreOrigin)),
+        match bootstrap_state {
+            BootstrapState::Bound(initial_config) => self.actions.push_back(DriverAction::Store(initial_config)),
+            unfixed => self.actions.extend(unfixed.origin().cloned().map(DriverAction::StoreOrigin)),
         }
     }
 
-    /// Names a group for the operator, by those of its members that offer its charter.
+    /// Names a group for the operator, by those of its members that offer its initial configuration.
     fn describe_offer(&self, group: &GroupOnOffer) -> String {
-        let GroupOnOffer { charter, peers } = group;
+        let GroupOnOffer { initial_config, peers } = group;
         let known = peers.iter().filter_map(|peer| self.blocked_peer(*peer));
         let mut members: Vec<_> = known.map(|peer| Foreigner::from(peer).to_string()).collect();
         members.sort();
-        format!("the {} of {}", if charter.is_restored() { "restored group" } else { "group" }, members.join(", "))
+        format!(
+            "the {} of {}",
+            if initial_config.is_restored() { "restored group" } else { "group" },
+            members.join(", ")
+        )
     }
 
     /// Refuses a peer that has shown another history, and remembers its group if that is of the same kind.
-    fn refuse_foreigner(&mut self, peer: &PeerInfo, stance: &Stance, cx: &mut Context) {
+    fn refuse_foreigner(&mut self, peer: &PeerInfo, bootstrap_state: &BootstrapState, cx: &mut Context) {
         let is_newly_refused = self.refuse(peer.id, REFUSAL, cx.now.instant);
         // A peer that restarts during its refusal gets a link again, which must be closed too.
         self.has_links_to_close |= self.blocked.get(&peer.id).is_some_and(|blocked| blocked.path == Path::Direct);
         let who = Foreigner::from(peer);
-        let has_fixed_voters = self.charter().is_some();
-        let is_same_kind = has_fixed_voters == stance.sealed().is_some();
+        let has_fixed_voters = self.initial_config().is_some();
+        let is_same_kind = has_fixed_voters == bootstrap_state.sealed().is_some();
         if !is_same_kind {
             if is_newly_refused {
                 warn!("{who} has another history, which a group with --voters refuses");
@@ -422,8 +438,8 @@ impl Gate {
             return;
         }
         // A peer is a foreigner only if both have a group.
-        let Some(own) = self.bootstrap.stance().group() else { return };
-        let Some(theirs) = stance.group() else { return };
+        let Some(own) = self.bootstrap.bootstrap_state().group() else { return };
+        let Some(theirs) = bootstrap_state.group() else { return };
         let voters = self.bootstrap.counts_of(peer.id).map_or(theirs.founders().len(), |counts| counts.current.get());
         let is_first_meeting = self.foreigners.meet(peer, theirs, has_fixed_voters.then_some(voters), cx.now.instant);
         if is_first_meeting && is_newly_refused {
@@ -450,7 +466,7 @@ impl Gate {
         self.foreigners.handle_role(from, hello.features & OBSERVER == 0);
         // A newcomer of that release would wait in vain, and cannot say why.
         if hello.version == "0.1.6"
-            && matches!(self.bootstrap.stance(), Stance::Restored(_))
+            && matches!(self.bootstrap.bootstrap_state(), BootstrapState::Restored(_))
             && let Some(peer) = self.blocked_peer(from).map(Foreigner::from)
             && self.is_first_warning_of(&peer.address)
         {
@@ -466,13 +482,13 @@ impl Gate {
     /// Refuses a peer that is not known to understand this member's level, once it has had enough chances to say so.
     fn refuse_older(&mut self, peer: &PeerInfo, now: Instant) {
         let Some(blocked) = self.blocked.get(&peer.id).filter(|it| it.questions >= MAX_UNANSWERED) else { return };
-        // Since 0.1.2, a member reports its levels just before its stance. A relay can lose or delay that report, so
-        // only on a direct link does its absence prove an old version.
+        // Since 0.1.2, a member reports its levels just before its bootstrap state. A relay can lose or delay that
+        // report, so only on a direct link does its absence prove an old version.
         let is_version_known = blocked.path == Path::Direct || self.upgrade.has_report_of(peer.id);
         let is_newly_refused = self.refuse(peer.id, OLDER_REFUSAL, now);
         // A member that is not strict denies no links, and leaves it to the handshake to refuse the next one.
         if is_newly_refused && !self.bootstrap.is_strict() {
-            self.duties.push_back(Duty::Disconnect(peer.id));
+            self.actions.push_back(DriverAction::Disconnect(peer.id));
         }
         if is_newly_refused && is_version_known {
             let who = Foreigner::from(peer);
@@ -504,8 +520,8 @@ impl Gate {
 ///
 /// With one voter, no other founder can tell it that its disk was emptied while a spare went on with the group. Both
 /// would then run the job. A member that is on loopback and has no seed is most likely a trial, and starts at once.
-fn listens_for_spares(stance: &Stance, seeds: &[Address], own: &Address) -> bool {
-    let is_sole_founder = matches!(stance, Stance::Blank(voters) if voters.get() == 1);
+fn listens_for_spares(bootstrap_state: &BootstrapState, seeds: &[Address], own: &Address) -> bool {
+    let is_sole_founder = matches!(bootstrap_state, BootstrapState::Blank(voters) if voters.get() == 1);
     is_sole_founder && (!seeds.is_empty() || !own.is_local())
 }
 
@@ -515,7 +531,7 @@ mod tests {
 
     #[test]
     fn only_a_blank_sole_founder_with_a_seed_or_an_address_beyond_loopback_listens() {
-        let blank = |voters: usize| Stance::Blank(voters.try_into().unwrap());
+        let blank = |voters: usize| BootstrapState::Blank(voters.try_into().unwrap());
         let loopback: Address = "127.0.0.1:8000".parse().unwrap();
         let outside: Address = "10.0.0.1:8000".parse().unwrap();
         let seeds = [loopback.clone()];
@@ -523,6 +539,6 @@ mod tests {
         assert!(listens_for_spares(&blank(1), &[], &outside));
         assert!(!listens_for_spares(&blank(1), &[], &loopback));
         assert!(!listens_for_spares(&blank(3), &seeds, &outside));
-        assert!(!listens_for_spares(&Stance::Open, &seeds, &outside));
+        assert!(!listens_for_spares(&BootstrapState::Open, &seeds, &outside));
     }
 }

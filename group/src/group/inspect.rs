@@ -238,7 +238,7 @@ impl Group {
 
     /// Returns true if this peer has a message, or knows that it is confirmed.
     pub fn holds(&self, id: MessageId) -> bool {
-        self.has_confirmed(id) || self.history().pool().line(id).is_some()
+        self.has_confirmed(id) || self.history().pool().record(id).is_some()
     }
 
     /// Returns the number of messages that wait here for confirmation.

@@ -34,9 +34,9 @@ pub struct Defects {
 }
 
 impl Group {
-    /// Notes damage on a disk that still takes writes. [`Duty::Quarantine`](crate::service::Duty::Quarantine) follows
-    /// once the quorum no longer needs this member. That tells the caller to set the data aside, and to start over as a
-    /// new member.
+    /// Notes damage on a disk that still takes writes.
+    /// [`DriverAction::Quarantine`](crate::service::DriverAction::Quarantine) follows once the quorum no longer needs
+    /// this member. That tells the caller to set the data aside, and to start over as a new member.
     pub fn handle_damage(&mut self, what: String, now: Now) {
         self.step(now, |engine| engine.layers.checkup.integrity.damage = Some(what));
     }

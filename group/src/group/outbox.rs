@@ -9,7 +9,7 @@
 //! end of its membership. A part can therefore emit one without checking.
 //!
 //! A second queue holds the inputs for the *layers* above the group, such as rooms and replies: see
-//! [`crate::extension`].
+//! [`crate::layer`].
 
 use std::collections::VecDeque;
 
@@ -19,7 +19,7 @@ use overlay::PeerId;
 
 use super::output::Output;
 use crate::event::{Entry, Event, Member};
-use crate::extension::{self, Extension};
+use crate::layer::{self, LayerInput};
 use crate::message::Message;
 use crate::news::News;
 
@@ -30,7 +30,7 @@ pub(super) struct Outbox {
     /// True while the application knows that this peer is a member.
     is_member: bool,
     /// The inputs for the layers above.
-    extensions: VecDeque<Extension>,
+    layer_inputs: VecDeque<LayerInput>,
 }
 
 impl Outbox {
@@ -85,21 +85,21 @@ impl Outbox {
     }
 
     /// Adds an input for the layers.
-    pub(super) fn extend(&mut self, extension: Extension) {
-        self.extensions.push_back(extension);
+    pub(super) fn extend(&mut self, input: LayerInput) {
+        self.layer_inputs.push_back(input);
     }
 
     /// Passes an entry to the layers if it is an *annotation*, such as the note that a message is a reply. An author
     /// sends that just before the message, so it concerns the entry with the next number.
     pub(super) fn annotate(&mut self, id: MessageId, body: &[u8]) {
-        if let Some((tag, content)) = extension::annotation(body) {
+        if let Some((tag, content)) = layer::annotation(body) {
             let message = MessageId { number: id.number.saturating_add(1), ..id };
-            self.extend(Extension::Annotation(message, tag, Bytes::copy_from_slice(content)));
+            self.extend(LayerInput::Annotation(message, tag, Bytes::copy_from_slice(content)));
         }
     }
 
-    pub(super) fn pop_extension(&mut self) -> Option<Extension> {
-        self.extensions.pop_front()
+    pub(super) fn pop_layer_input(&mut self) -> Option<LayerInput> {
+        self.layer_inputs.pop_front()
     }
 
     pub(super) fn pop(&mut self) -> Option<Output> {

@@ -11,8 +11,8 @@
 //! own log has never heard of. So members announce their [`Counts`], and c waits a moment for a peer to *vouch* for 5.
 //!
 //! *Voters* are the members that count towards a quorum. A *note* is an entry that the leader itself adds to the log,
-//! and a *ballot* identifies one leader's term there. The group's *charter* is the list of its founders, and is
-//! *sealed* once all of them have agreed to it.
+//! and a *ballot* identifies one leader's term there. The group's *initial configuration* is the list of its founders,
+//! and is *sealed* once all of them have agreed to it.
 
 use std::time::{Duration, Instant};
 
@@ -39,7 +39,7 @@ pub(super) struct Resize {
     gives_up_at: Option<Instant>,
     /// True if this member has another member's address to join through, and so would never found a group alone.
     pub(super) has_seed: bool,
-    /// The current and the accepted numbers, once this member has a sealed charter.
+    /// The current and the accepted numbers, once this member has a sealed initial configuration.
     counts: Option<Counts>,
     noted: Option<Noted>,
 }
@@ -53,17 +53,17 @@ struct Noted {
 
 impl Resize {
     /// Creates the state of a member that has just started. One that `is_blank` has no history yet. Its number needs no
-    /// check here, because it adopts only a charter that goes with that number.
+    /// check here, because it adopts only an initial configuration that goes with that number.
     pub(super) fn new(configured: Option<VoterCount>, is_blank: bool) -> Self {
         Self { configured, is_accepted: is_blank, gives_up_at: None, has_seed: false, counts: None, noted: None }
     }
 
     /// Updates the numbers from the log, and checks the configured one. `resizes` sums up the confirmed requests.
     pub(super) fn review(&mut self, resizes: Resizes, log: &Log<PeerId>, bootstrap: &Bootstrap) {
-        let Some(charter) = bootstrap.stance().sealed() else { return };
+        let Some(initial_config) = bootstrap.bootstrap_state().sealed() else { return };
         let Some(current) = log.fixed_voters().and_then(|current| current.try_into().ok()) else { return };
         // Each founder was a voter, so their number is the one that the group was founded with.
-        let accepted = resizes.requested.with(charter.founders().len());
+        let accepted = resizes.requested.with(initial_config.founders().len());
         self.counts = Some(Counts { current, accepted, has_seed: self.has_seed });
         // The acceptance lasts, since the peer that has vouched may leave before this member's log has caught up.
         let is_known = |count: VoterCount| accepted.contains(count.get()) || bootstrap.is_vouched_for(count.get());
@@ -100,7 +100,7 @@ impl Resize {
         gives_up_at <= now
     }
 
-    /// Returns the numbers to announce to peers, unless the charter tells them all that they need.
+    /// Returns the numbers to announce to peers, unless the initial configuration tells them all that they need.
     pub(super) fn announcement(&self) -> Option<Counts> {
         // With one voter, peers also need `has_seed`. That voter may grow into several only if it would not found a
         // second group after losing its disk. With several accepted numbers, a peer cannot tell from the founders alone

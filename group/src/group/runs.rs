@@ -27,7 +27,7 @@ use history::{Author, MessageId};
 
 use super::{Group, Now};
 use crate::error::BacklogFull;
-use crate::extension::{self, TAG_MISS};
+use crate::layer::{self, TAG_MISS};
 use crate::service::once::{Label, Outcome, Step};
 use crate::service::{
     ClaimTime, FamilyName, FamilyRecord, Horizon, Level, OldRun, RecordedRun, Run, RunKey, RunName, RunState,
@@ -157,7 +157,7 @@ impl Group {
     ///
     /// The backlog of unconfirmed messages is full.
     pub fn report_miss(&mut self, report: &[u8], now: Now) -> Result<MessageId, BacklogFull> {
-        self.put(extension::annotation_body(TAG_MISS, report), now)
+        self.put(layer::annotation_body(TAG_MISS, report), now)
     }
 
     /// Returns how far back the record of keys is complete.

@@ -2,17 +2,17 @@
 //!
 //! A chat goes on with whoever is there. A service, such as a job that must run on one host only, would rather stop
 //! than exist twice. So its group has a fixed number of *voters*, the members that count towards a quorum, and is
-//! identified by its *charter*, the ids of its founders. Suppose that a, b and c start with empty disks, `--voters 3`
-//! and each other's addresses:
+//! identified by its *initial configuration*, the ids of its founders. Suppose that a, b and c start with empty disks,
+//! `--voters 3` and each other's addresses:
 //!
 //! 1. Each driver reports whom those addresses lead to, with [`Group::handle_listed`].
-//! 2. [`Group::poll_duty`] asks the driver to store the charter, and [`Group::handle_stored`] reports that it has. A
-//!    *duty* is an output that only the driver of a service has to serve.
-//! 3. Once all three have pledged themselves in this way, the charter is *sealed*, and the group begins. Until then,
-//!    [`Group::obstacle`] says what a member is waiting for.
+//! 2. [`Group::poll_driver_action`] asks the driver to store the initial configuration, and [`Group::handle_stored`]
+//!    reports that it has. A *duty* is an output that only the driver of a service has to serve.
+//! 3. Once all three have voted themselves in this way, the initial configuration is *sealed*, and the group begins.
+//!    Until then, [`Group::obstacle`] says what a member is waiting for.
 //!
-//! A member's *driver* is the code that does its I/O. A *pledge* is the stored charter, and binds its member for good.
-//! So the same addresses cannot seal a second charter while one of them keeps its disk.
+//! A member's *driver* is the code that does its I/O. A *vote* is the stored initial configuration, and binds its
+//! member for good. So the same addresses cannot seal a second initial configuration while one of them keeps its disk.
 //!
 //! The part called the *gate* makes these decisions (decision 21 in `docs/decisions`). The submodules have the other
 //! methods for services: [`lease`] for the leader's permission to work, [`state`] for replicated state, [`levels`] for
@@ -32,11 +32,12 @@ use overlay::{Address, PeerId};
 use super::engine::Engine;
 use super::{Group, Now, Settings, membership};
 use crate::error::BacklogFull;
-use crate::service::{Charter, Duty, Listing, Obstacle, Service, Tags};
+use crate::service::{DriverAction, InitialConfig, Listing, Obstacle, Service, Tags};
 
 impl Group {
     /// Creates a member that can take part in a group with fixed voters. Its driver must also serve
-    /// [`poll_duty`](Self::poll_duty), and call [`handle_listed`](Self::handle_listed) until it is a member.
+    /// [`poll_driver_action`](Self::poll_driver_action), and call [`handle_listed`](Self::handle_listed) until it is a
+    /// member.
     pub fn with_service(settings: Settings, service: Service, now: Now) -> Self {
         Self { engine: Engine::new(settings, Some(service), now) }
     }
@@ -54,29 +55,30 @@ impl Group {
     }
 
     /// Returns the next duty. Poll it after the last output.
-    pub fn poll_duty(&mut self) -> Option<Duty> {
+    pub fn poll_driver_action(&mut self) -> Option<DriverAction> {
         let Engine { gate, layers, .. } = &mut self.engine;
-        if let Some(duty) = gate.poll_duty() {
-            return Some(duty);
+        if let Some(action) = gate.poll_driver_action() {
+            return Some(action);
         }
         if let Some(observers) = layers.observers.poll_change() {
-            return Some(Duty::StoreObservers(observers));
+            return Some(DriverAction::StoreObservers(observers));
         }
         // A quarantine stops the use of a damaged disk. It is wanted once the others have a quorum without it.
         let wants_quarantine = std::mem::take(&mut layers.checkup.integrity.wants_quarantine);
-        wants_quarantine.then_some(Duty::Quarantine)
+        wants_quarantine.then_some(DriverAction::Quarantine)
     }
 
-    /// Notes that the charter of [`Duty::Store`], or the origin of [`Duty::StoreOrigin`], would survive a crash.
+    /// Notes that the initial configuration of [`DriverAction::Store`], or the origin of [`DriverAction::StoreOrigin`],
+    /// would survive a crash.
     pub fn handle_stored(&mut self, now: Now) {
         let engine = self.at(now);
         engine.gate.handle_stored(&mut engine.cx.outbox);
         engine.apply_fixed_voters();
         if engine.gate.group().is_some() {
             // The wait for the other founders does not count against the time to join, which starts again. A founder
-            // without an address to join through has nobody to ask, and so begins to lead. A *regime* identifies a
+            // without an address to join through has nobody to ask, and so begins to lead. A *history* identifies a
             // log's history, and a blank log has none.
-            let has_history = engine.cx.timeline.history().log().regime().is_some();
+            let has_history = engine.cx.timeline.history().log().history_id().is_some();
             let founds = engine.membership.begin_anew(has_history, now.instant);
             if founds {
                 membership::found(&mut engine.members, &engine.cx);
@@ -85,9 +87,9 @@ impl Group {
         engine.settle();
     }
 
-    /// Returns the sealed charter (the initial configuration), if the group has fixed voters.
-    pub fn charter(&self) -> Option<&Charter> {
-        self.engine.gate.charter()
+    /// Returns the sealed initial configuration (the initial configuration), if the group has fixed voters.
+    pub fn initial_config(&self) -> Option<&InitialConfig> {
+        self.engine.gate.initial_config()
     }
 
     /// Returns what keeps this peer from becoming a member, if it has to do with fixed voters or

@@ -10,7 +10,7 @@
 use std::time::Duration;
 
 use election::Epoch;
-use history::{Durable, Index, Say};
+use history::{Durable, Index, LogRecord};
 use overlay::{Address, PeerId, PeerInfo};
 
 use super::retention::Memory;
@@ -52,9 +52,9 @@ pub struct Restored {
     /// The log, from its last snapshot on.
     pub log: Durable<PeerId>,
     /// The messages that were still waiting to be confirmed, that is, to get their place in the log.
-    pub pool: Vec<Say>,
+    pub pool: Vec<LogRecord>,
     /// The last confirmed messages, each with its index in the log.
-    pub recent: Vec<(Index, Say)>,
+    pub recent: Vec<(Index, LogRecord)>,
     /// The newest epoch that the member had seen. Epochs number the leaders' terms, and go on from this one.
     pub epoch: Option<Epoch<PeerId>>,
     /// The group's record of removed peers and of who had each name. Without it, a removed peer could come back after

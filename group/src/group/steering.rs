@@ -9,10 +9,10 @@
 //! The other methods answer questions: why a member does not lead ([`Group::delay_of`]), and whether an operator who
 //! restarts the hosts one by one may go on to the next ([`Group::readiness`]).
 //!
-//! A group with *fixed voters* was founded with `--voters`. Only such a group has a *charter*, the list of its
-//! founders. Each voter, a member that counts towards a quorum, has a *seat* there, and a *spare* is a member with a
-//! disk that can take the seat of a lost one. An *observer* keeps the log but never takes a seat. A *state machine* is
-//! the state that the application builds from the log.
+//! A group with *fixed voters* was founded with `--voters`. Only such a group has an *initial configuration*, the list
+//! of its founders. Each voter, a member that counts towards a quorum, has a *seat* there, and a *spare* is a member
+//! with a disk that can take the seat of a lost one. An *observer* keeps the log but never takes a seat. A *state
+//! machine* is the state that the application builds from the log.
 
 use std::time::{Duration, Instant};
 
@@ -61,8 +61,8 @@ impl Group {
         self.engine.members.explain_handover(why);
     }
 
-    /// Lets a handover wait, for the [patience](Self::patience) at most, until the caller has logged what the successor
-    /// needs, such as the time that is left on each lock. Returns true if `delays` has changed.
+    /// Lets a handover wait, for the [adaptive timeout](Self::adaptive_timeout) at most, until the caller has logged
+    /// what the successor needs, such as the time that is left on each lock. Returns true if `delays` has changed.
     pub fn delay_handover(&mut self, delays: bool, now: Now) -> bool {
         let is_news = self.engine.layers.delays_handover != delays;
         if is_news {
@@ -128,8 +128,8 @@ impl Group {
     }
 
     /// Returns the time that an answer may take: the timeout, or more over slow links.
-    pub fn patience(&self) -> Duration {
-        self.engine.layers.patience
+    pub fn adaptive_timeout(&self) -> Duration {
+        self.engine.layers.adaptive_timeout
     }
 
     /// Returns false while this member's disk hangs or fails, and once it has begun to leave.
@@ -166,7 +166,7 @@ impl Group {
         require(!log.disk_state().has_failed, Unready::Disk)?;
         require(self.leader().is_some(), Unready::NoLeader)?;
         require(self.has_quorum(), Unready::NoQuorum)?;
-        if self.charter().is_none() {
+        if self.initial_config().is_none() {
             return Ok(());
         }
 

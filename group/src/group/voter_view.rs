@@ -6,10 +6,10 @@
 //! missing votes and begins a new history. For example, if a and b of three voters are down, [`VoterView::awaited`]
 //! names both, and says that one of them is needed.
 //!
-//! A group with *fixed voters* was founded with `--voters`, and so has a *charter*, the list of its founders. The group
-//! has a set number of *seats*, one for each voter. An *observer* is a member that never takes one, such as a laptop,
-//! whose closing could otherwise stop the group. In this file, a *laptop* is a member that was started with
-//! `folkmoot open`.
+//! A group with *fixed voters* was founded with `--voters`, and so has an *initial configuration*, the list of its
+//! founders. The group has a set number of *seats*, one for each voter. An *observer* is a member that never takes one,
+//! such as a laptop, whose closing could otherwise stop the group. In this file, a *laptop* is a member that was
+//! started with `folkmoot open`.
 
 use std::collections::BTreeSet;
 use std::time::Instant;
@@ -65,9 +65,9 @@ impl VoterView<'_> {
     /// Returns the voters of a later history that a reachable peer has entered. A takeover here would overrule them.
     pub fn voters_ahead(self, peer: PeerId) -> Vec<AwaitedVoter> {
         let log = self.group.history().log();
-        // A regime identifies a history, and each takeover begins a greater one. A peer's standing is the last status
+        // A history identifies a history, and each takeover begins a greater one. A peer's standing is the last status
         // that it has reported of its log.
-        let later = log.standing_of(peer).filter(|theirs| log.regime() < theirs.lineage.regime());
+        let later = log.log_status_of(peer).filter(|theirs| log.history_id() < theirs.lineage.history_id());
         let Some(config) = later.and_then(|theirs| theirs.config.as_ref()) else { return Vec::new() };
         config.voters.iter().map(|&id| self.describe(id, self.group.name_of(id))).collect()
     }
@@ -102,7 +102,7 @@ impl VoterView<'_> {
     pub fn may_be_on_absent_laptop(self, senders: &[PeerId]) -> bool {
         let is_away = |peer: PeerId| self.has_disk(peer) && !self.group.engine.members.is_reached(peer);
         // Without fixed voters, any member may be a laptop, and any may have been chosen to keep a copy.
-        if self.group.charter().is_none() {
+        if self.group.initial_config().is_none() {
             return self.group.register().holders().any(is_away);
         }
         // With them, a voter gets a copy of each file, unless its sender has closed the lid too soon. If any closed laptop
@@ -118,7 +118,7 @@ impl VoterView<'_> {
 
     /// Returns true for the member of `folkmoot open` in a group without fixed voters, where people come and go.
     pub fn is_among_laptops(self) -> bool {
-        self.group.engine.gate.is_laptop && self.group.charter().is_none()
+        self.group.engine.gate.is_laptop && self.group.initial_config().is_none()
     }
 
     /// Returns true for a group of laptops at level 4 in which every member in reach is a laptop. The one that is being
@@ -146,7 +146,7 @@ impl VoterView<'_> {
     /// Returns true if this member was started as an observer, but still has the seat that it had before. It stays a
     /// voter until it has handed that over, or the group could lose its quorum.
     pub fn is_seated_observer(self) -> bool {
-        let wants_no_seat = self.group.engine.layers.versions.is_observer && self.group.charter().is_some();
+        let wants_no_seat = self.group.engine.layers.versions.is_observer && self.group.initial_config().is_some();
         wants_no_seat && !self.group.is_observer(self.group.me().id)
     }
 

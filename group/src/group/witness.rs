@@ -30,7 +30,7 @@ use super::settings::Settings;
 use crate::envelope::Envelope;
 use crate::message::Message;
 use crate::service::witness::{CommitCount, Testimony};
-use crate::service::{Duty, Lineage, WitnessRecord};
+use crate::service::{DriverAction, Lineage, WitnessRecord};
 
 /// The least time between two reports of a voter's count. A busy voter commits far more often, and each report goes to
 /// every peer. The price is that no witness knows of the commits since the last report.
@@ -175,7 +175,7 @@ impl Witness {
     }
 
     /// Returns the duty to store the record, if it has changed.
-    pub(super) fn poll_duty(&mut self) -> Option<Duty> {
+    pub(super) fn poll_driver_action(&mut self) -> Option<DriverAction> {
         // Only a change of the doubt gets a sync of its own. If storing a peer's count were a synced commit, it would
         // raise this member's count, which the peer would store in turn, and an idle group would never stop writing.
         let is_urgent = std::mem::take(&mut self.has_doubt_changed);
@@ -184,7 +184,7 @@ impl Witness {
             return None;
         }
         let record = self.record.clone()?;
-        Some(Duty::StoreWitness { record, is_urgent })
+        Some(DriverAction::StoreWitness { record, is_urgent })
     }
 
     /// Sends a peer this member's count, and the count that this member has witnessed of that peer. The caller also

@@ -43,7 +43,7 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use history::{Ballot, Earliest as _, Regime};
+use history::{Ballot, Earliest as _, HistoryId};
 use overlay::PeerId;
 use tracing::info;
 
@@ -129,7 +129,7 @@ struct LastNote {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 struct HeardNote {
     /// The id of that leader's history.
-    regime: Regime<PeerId>,
+    history_id: HistoryId<PeerId>,
     /// The length of that leader's decided log.
     decided: u64,
     note: Outstanding,
@@ -418,10 +418,10 @@ impl Leasing {
             return false;
         }
         // The renewal does not name its history. This voter knows it only if it has accepted that leader's log.
-        if let Some(regime) = log.accepted_under(renewal.ballot)
+        if let Some(history_id) = log.accepted_under(renewal.ballot)
             && let Some((decided, note)) = renewal.noted
         {
-            self.heard = Some(HeardNote { regime, decided, note });
+            self.heard = Some(HeardNote { history_id, decided, note });
         }
         true
     }
@@ -507,12 +507,13 @@ impl Leasing {
             Record::Never if self.has_fixed_voters => None,
             Record::Never => {
                 // The id of a history names its founder, unless a takeover has begun that history.
-                let founder = log.regime().filter(|regime| regime.number == 0).map(|regime| regime.by.0);
+                let founder =
+                    log.history_id().filter(|history_id| history_id.number == 0).map(|history_id| history_id.by.0);
                 Some(Outstanding { length: FOUNDERS_LEASE, holder: founder })
             }
             Record::UnknownThrough(index) => match self.heard {
                 // A leader of this same history has reported the last note of all the entries that are unknown here.
-                Some(heard) if Some(heard.regime) == log.regime() && index <= heard.decided => Some(heard.note),
+                Some(heard) if Some(heard.history_id) == log.history_id() && index <= heard.decided => Some(heard.note),
                 _ => Some(Outstanding { length: self.longest_note(), holder: None }),
             },
         }

@@ -4,7 +4,7 @@
 //! a's lease only if it has not promised a greater ballot to c. The lease asks through this trait so that the model
 //! checker in `model.rs` can run the production code on a tiny abstract log, whose states it can explore completely.
 
-use history::{Ballot, Log, Regime};
+use history::{Ballot, HistoryId, Log};
 use overlay::PeerId;
 
 /// One member's view of the log. Most methods just call those of the same name on [`Log`].
@@ -20,13 +20,13 @@ pub(crate) trait Ledger {
     fn accepted_len(&self) -> u64;
     /// Returns the id of the *history*, the one replicated log, that the decided entries belong to. A *takeover*, which
     /// is a person's decision to go on without lost voters, begins another history.
-    fn regime(&self) -> Option<Regime<PeerId>>;
+    fn history_id(&self) -> Option<HistoryId<PeerId>>;
     /// Returns true if those who `agree` are a majority of each set of voters that may be in force. No other leader can
     /// then be established without one of them.
     fn has_majorities(&self, agree: impl Fn(PeerId) -> bool) -> bool;
     /// Returns the id of the accepted log's history, if that log was accepted under this ballot. A voter learns from it
     /// which history a leader's renewal speaks of, since the renewal names only the ballot.
-    fn accepted_under(&self, ballot: Ballot<PeerId>) -> Option<Regime<PeerId>>;
+    fn accepted_under(&self, ballot: Ballot<PeerId>) -> Option<HistoryId<PeerId>>;
     /// Returns true if the voters are still those that the log's first entry names. The lease asks this to recognise a
     /// founder that has never had a second voter, and so knows that no unseen entry can still be decided.
     fn has_first_voters(&self) -> bool;
@@ -55,16 +55,16 @@ impl Ledger for Log<PeerId> {
         self.accepted_len()
     }
 
-    fn regime(&self) -> Option<Regime<PeerId>> {
-        self.regime()
+    fn history_id(&self) -> Option<HistoryId<PeerId>> {
+        self.history_id()
     }
 
     fn has_majorities(&self, agree: impl Fn(PeerId) -> bool) -> bool {
         self.has_majorities(agree)
     }
 
-    fn accepted_under(&self, ballot: Ballot<PeerId>) -> Option<Regime<PeerId>> {
-        if self.accepted() == Some(ballot) { self.accepted_regime() } else { None }
+    fn accepted_under(&self, ballot: Ballot<PeerId>) -> Option<HistoryId<PeerId>> {
+        if self.accepted() == Some(ballot) { self.accepted_history() } else { None }
     }
 
     fn has_first_voters(&self) -> bool {

@@ -23,7 +23,7 @@
 use std::cmp::Reverse;
 use std::time::{Duration, Instant};
 
-use history::{Ballot, Regime};
+use history::{Ballot, HistoryId};
 use overlay::PeerId;
 use stateright::{Checker as _, HasDiscoveries, Model, Property};
 use uuid::Uuid;
@@ -153,8 +153,8 @@ fn id(member: usize) -> PeerId {
 }
 
 /// Returns the id of the only history, since the model has no forced takeovers.
-fn regime() -> Regime<PeerId> {
-    Regime { number: 0, by: Reverse(id(0)) }
+fn history_id() -> HistoryId<PeerId> {
+    HistoryId { number: 0, by: Reverse(id(0)) }
 }
 
 /// Returns the state with which a process of a member starts. Each `run` notes its leases under an id of its own.
@@ -191,15 +191,15 @@ impl Ledger for View {
         self.log.len() as u64
     }
 
-    fn regime(&self) -> Option<Regime<PeerId>> {
-        Some(regime())
+    fn history_id(&self) -> Option<HistoryId<PeerId>> {
+        Some(history_id())
     }
 
     fn has_majorities(&self, agree: impl Fn(PeerId) -> bool) -> bool {
         (0..3).filter(|member| agree(id(*member))).count() >= 2
     }
 
-    fn accepted_under(&self, _: Ballot<PeerId>) -> Option<Regime<PeerId>> {
+    fn accepted_under(&self, _: Ballot<PeerId>) -> Option<HistoryId<PeerId>> {
         None
     }
 
@@ -271,7 +271,7 @@ impl Leases {
         state.budget.elections = state.budget.elections.checked_sub(1)?;
         // Each election has a greater ballot than the one before.
         let round = (self.budget.elections - state.budget.elections).into();
-        let ballot = Some(Ballot { regime: regime(), round, peer: id(leader) });
+        let ballot = Some(Ballot { history_id: history_id(), round, peer: id(leader) });
         let log = inherits.map_or(&state.chosen, |from| &state.members[from].view.log).clone();
         // Paxos never establishes a leader that lacks a chosen entry.
         if !log.starts_with(&state.chosen) {

@@ -3,7 +3,7 @@
 //! Host b succeeds a, in a group without fixed voters. It has a real log of which it is the only voter. So it grants
 //! its own rounds, and a note is decided exactly when the test lets its disk store it.
 
-use history::{Config, Durable, Log, LogConfig, Regime};
+use history::{Config, Durable, HistoryId, Log, LogConfig};
 
 use super::*;
 
@@ -95,7 +95,7 @@ fn a_note_is_not_trusted_from_a_leader_whose_log_was_not_accepted() {
 }
 
 fn ballot_of_a(round: u64) -> Ballot<PeerId> {
-    Ballot { regime: Regime::founded(A), round, peer: A }
+    Ballot { history_id: HistoryId::founded(A), round, peer: A }
 }
 
 /// Host b.

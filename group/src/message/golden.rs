@@ -7,8 +7,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use history::{
-    Author, Ballot, Beat, Config, Entry as LogEntry, Lesson, Prepare, Promise, Regime, RunningHash, SessionRow,
-    SnapshotPiece, Standing, SyncPiece,
+    Author, Ballot, Beat, CatchUpBatch, Config, Entry as LogEntry, HistoryId, LogStatus, Prepare, Promise, RunningHash,
+    SessionRow, SnapshotPiece, SyncPiece,
 };
 use overlay::Incarnation;
 use uuid::Uuid;
@@ -239,7 +239,7 @@ fn lines() -> [(history::Message, String); 4] {
     let (b, said_hex) = (b(), said_hex());
     let session = said().session;
     let author = Author::new(peer().uuid(), 9).speaking_for(history::Author::user_id(peer().uuid(), 0xb));
-    let say = history::Say {
+    let record = history::LogRecord {
         id: said(),
         lamport: 6,
         after: None,
@@ -248,13 +248,13 @@ fn lines() -> [(history::Message, String); 4] {
         author,
     };
     let next = MessageId { session, number: said().number + 1 };
-    let next = history::Say { id: next, lamport: 7, heads: Vec::new(), body: "Bye".into(), ..say.clone() };
-    let batch = history::Batch::gather([say, next]).remove(0);
+    let next = history::LogRecord { id: next, lamport: 7, heads: Vec::new(), body: "Bye".into(), ..record.clone() };
+    let batch = history::Batch::gather([record, next]).remove(0);
     let range = history::Range { session, lo: 1, hi: 2, lamport: 3 };
     let range_hex = format!("{b}{}{}{}", number(1), number(2), number(3));
     [
         (
-            M::Lines(batch),
+            M::Records(batch),
             format!(
                 "00000000{said_hex}{}00{}{said_hex}01{}{}01{}00000002{}00000002486900000003427965",
                 number(6),
@@ -272,27 +272,27 @@ fn lines() -> [(history::Message, String); 4] {
 }
 
 fn lineage() -> Lineage<PeerId> {
-    Lineage::known_from(1, regime())
+    Lineage::known_from(1, history_id())
 }
 
 fn lineage_hex() -> String {
-    format!("{}{}{}", number(1), number(1), regime_hex())
+    format!("{}{}{}", number(1), number(1), history_id_hex())
 }
 
-fn regime() -> Regime<PeerId> {
-    Regime::founded(peer())
+fn history_id() -> HistoryId<PeerId> {
+    HistoryId::founded(peer())
 }
 
-fn regime_hex() -> String {
+fn history_id_hex() -> String {
     format!("{}{}", number(0), a())
 }
 
 fn ballot() -> Ballot<PeerId> {
-    Ballot { regime: regime(), round: 3, peer: user_id() }
+    Ballot { history_id: history_id(), round: 3, peer: user_id() }
 }
 
 fn ballot_hex() -> String {
-    format!("{}{}{}", regime_hex(), number(3), b())
+    format!("{}{}{}", history_id_hex(), number(3), b())
 }
 
 fn config() -> Config<PeerId> {
@@ -309,7 +309,7 @@ fn hash_hex() -> String {
 
 /// Returns one log entry of each kind.
 fn entries() -> Vec<Arc<LogEntry<PeerId>>> {
-    let say = Say {
+    let record = LogRecord {
         id: said(),
         lamport: 6,
         after: Index::new(2),
@@ -319,7 +319,7 @@ fn entries() -> Vec<Arc<LogEntry<PeerId>>> {
     };
     let note = LogEntry::Note { tag: 7, body: Bytes::from_static(b"x") };
     let skip = LogEntry::Skip { session: said().session, next: 9 };
-    [LogEntry::Line(say), LogEntry::Config(config()), note, skip].into_iter().map(Arc::new).collect()
+    [LogEntry::Record(record), LogEntry::Config(config()), note, skip].into_iter().map(Arc::new).collect()
 }
 
 fn entries_hex() -> String {
@@ -336,8 +336,8 @@ fn entries_hex() -> String {
 /// Returns a message of the log that names a line of 4,092 times `x`.
 fn compact() -> (Message, String) {
     let body = Bytes::from(vec![b'x'; 4092]);
-    let say = Say { id: said(), lamport: 6, after: None, heads: vec![], body, author: None };
-    let entries = vec![Arc::new(LogEntry::Line(say))].into();
+    let record = LogRecord { id: said(), lamport: 6, after: None, heads: vec![], body, author: None };
+    let entries = vec![Arc::new(LogEntry::Record(record))].into();
     let accept = LogMessage::Accept { ballot: ballot(), prev_len: 1, entries, decided: 1 };
     let accept = CompactAccept::new(&accept, None).expect("the line is long");
     let digest = "eea64c8d7f9cea2a23a4fa9260d87cf1c927a0a5cbdd1f268978aa0efcaedb61";
@@ -348,43 +348,43 @@ fn compact() -> (Message, String) {
 /// Returns the log messages with which the voters agree.
 fn log_of_voters() -> [(LogMessage<PeerId>, String); 10] {
     use LogMessage as M;
-    let (regime, regime_hex, ballot, ballot_hex) = (regime(), regime_hex(), ballot(), ballot_hex());
+    let (history_id, history_id_hex, ballot, ballot_hex) = (history_id(), history_id_hex(), ballot(), ballot_hex());
     let (hash, hash_hex, entries, entries_hex) = (RunningHash::default(), hash_hex(), entries(), entries_hex());
     let promised = entries.clone();
     [
         (
             M::Prepare(Prepare {
                 ballot,
-                person: true,
-                chain: Some(regime),
-                regime: None,
+                is_takeover: true,
+                decided_history: Some(history_id),
+                history_id: None,
                 config_index: 1,
                 decided: 2,
                 len: 3,
                 accepted: None,
             }),
-            format!("00000000{ballot_hex}0101{regime_hex}00{}00", numbers(&[1, 2, 3])),
+            format!("00000000{ballot_hex}0101{history_id_hex}00{}00", numbers(&[1, 2, 3])),
         ),
         (
             M::Promise(Promise {
                 ballot,
-                chain: Some(regime),
-                regime: None,
+                decided_history: Some(history_id),
+                history_id: None,
                 withheld: true,
-                left: Some(ballot),
+                abandoned: Some(ballot),
                 accepted: None,
                 decided: 1,
                 len: 2,
                 from: 3,
                 entries: promised.into(),
             }),
-            format!("00000001{ballot_hex}01{regime_hex}000101{ballot_hex}00{}{entries_hex}", numbers(&[1, 2, 3])),
+            format!("00000001{ballot_hex}01{history_id_hex}000101{ballot_hex}00{}{entries_hex}", numbers(&[1, 2, 3])),
         ),
         (M::More { ballot, from: 4 }, format!("00000002{ballot_hex}{}", number(4))),
         (
             M::Sync(SyncPiece {
                 ballot,
-                regime: None,
+                history_id: None,
                 prior: None,
                 start: 1,
                 hash: Some(hash),
@@ -400,8 +400,8 @@ fn log_of_voters() -> [(LogMessage<PeerId>, String); 10] {
         ),
         (M::Accepted { ballot, len: 5 }, format!("00000005{ballot_hex}{}", number(5))),
         (
-            M::Beat(Beat { ballot, regime: Some(regime), len: 5, decided: 4, sync: true, sure: false }),
-            format!("00000006{ballot_hex}01{regime_hex}{}0100", numbers(&[5, 4])),
+            M::Beat(Beat { ballot, history_id: Some(history_id), len: 5, decided: 4, sync: true, sure: false }),
+            format!("00000006{ballot_hex}01{history_id_hex}{}0100", numbers(&[5, 4])),
         ),
         (
             M::Ask { ballot, accepted: None, len: 5, decided: 4, hash },
@@ -415,15 +415,16 @@ fn log_of_voters() -> [(LogMessage<PeerId>, String); 10] {
 /// Returns the log messages that bring decided entries to other members.
 fn log_of_learners() -> [(LogMessage<PeerId>, String); 5] {
     use LogMessage as M;
-    let (regime, regime_hex, hash, hash_hex) = (regime(), regime_hex(), RunningHash::default(), hash_hex());
+    let (history_id, history_id_hex, hash, hash_hex) =
+        (history_id(), history_id_hex(), RunningHash::default(), hash_hex());
     let (lineage, lineage_hex) = (lineage(), lineage_hex());
-    let standing = Standing {
+    let log_status = LogStatus {
         lineage: lineage.clone(),
         decided: 8,
         hash,
         config: Some(config()),
         accepted: Some(ballot()),
-        left: None,
+        abandoned: None,
         proposed: vec![(9, config())],
         seen: Some(ballot()),
     };
@@ -431,25 +432,36 @@ fn log_of_learners() -> [(LogMessage<PeerId>, String); 5] {
     let row_hex = format!("{}{}", b(), numbers(&[1, 2, 3]));
     let (config, state) = (config(), Bytes::from_static(b"s"));
     let (rows, of) = (vec![row], 1);
-    let piece =
-        SnapshotPiece { regime, index: 9, hash, lineage, config, config_index: 1, floor: 4, at: 0, rows, of, state };
+    let piece = SnapshotPiece {
+        history_id,
+        index: 9,
+        hash,
+        lineage,
+        config,
+        config_index: 1,
+        floor: 4,
+        at: 0,
+        rows,
+        of,
+        state,
+    };
     let piece_hex = format!(
-        "{regime_hex}{}{hash_hex}{lineage_hex}{}{}{row_hex}{}73",
+        "{history_id_hex}{}{hash_hex}{lineage_hex}{}{}{row_hex}{}73",
         number(9),
         config_hex(),
         numbers(&[1, 4, 0, 1]),
         numbers(&[1, 1])
     );
     [
-        (M::Stale { chain: regime, decided: 6 }, format!("00000009{regime_hex}{}", number(6))),
-        (M::Fetch { regime, from: 7, hash }, format!("0000000a{regime_hex}{}{hash_hex}", number(7))),
+        (M::Stale { decided_history: history_id, decided: 6 }, format!("00000009{history_id_hex}{}", number(6))),
+        (M::Fetch { history_id, from: 7, hash }, format!("0000000a{history_id_hex}{}{hash_hex}", number(7))),
         (
-            M::Learn(Lesson { regime, from: 7, hash: None, entries: vec![].into(), decided: 8 }),
-            format!("0000000b{regime_hex}{}00{}", number(7), numbers(&[0, 8])),
+            M::Learn(CatchUpBatch { history_id, from: 7, hash: None, entries: vec![].into(), decided: 8 }),
+            format!("0000000b{history_id_hex}{}00{}", number(7), numbers(&[0, 8])),
         ),
         (M::Snapshot(piece), format!("0000000c{piece_hex}")),
         (
-            M::Status { standing, reply: true },
+            M::Status { log_status, reply: true },
             format!(
                 "0000000d{lineage_hex}{}{hash_hex}01{}01{}00{}{}01{}01",
                 number(8),

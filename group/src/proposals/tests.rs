@@ -1,7 +1,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use history::{Author, Entry, Index, MAX_STATE_BYTES, Say, Session};
+use history::{Author, Entry, Index, LogRecord, MAX_STATE_BYTES, Session};
 use proptest::prelude::*;
 use uuid::Uuid;
 
@@ -183,7 +183,7 @@ fn entry(step: &Step, number: u64) -> Arc<Entry<PeerId>> {
     };
     let body = Bytes::from(overlay::encode(&body).unwrap());
     let author = Some(Author::new(from.uuid(), 1));
-    Arc::new(Entry::Line(Say { id: message, lamport: number, after: None, heads: Vec::new(), body, author }))
+    Arc::new(Entry::Record(LogRecord { id: message, lamport: number, after: None, heads: Vec::new(), body, author }))
 }
 
 fn any_step() -> impl Strategy<Value = Step> {

@@ -82,9 +82,9 @@ impl Level {
         let of_piece = |piece: &Piece<PeerId>| match piece {
             Piece::Other(entry) => Self::raised_by(entry),
             // A newcomer gets the tombstones of old messages before the note.
-            Piece::Lines(lines) if lines.bodies().any(history::is_tombstone) => Some(Self::FOUR),
+            Piece::Records(lines) if lines.bodies().any(history::is_tombstone) => Some(Self::FOUR),
             // These are ordinary messages, and never notes.
-            Piece::Lines(_) => None,
+            Piece::Records(_) => None,
         };
         match op {
             Op::Append { entries, .. } => entries.pieces().filter_map(of_piece).max().unwrap_or_default(),

@@ -1,10 +1,10 @@
 //! What keeps a member out of a group with fixed voters, in words for its operator.
 //!
 //! In such a group, a set number of members, the *voters*, confirm the entries of the log, which is its *history*. The
-//! group would rather wait than exist twice. It is founded only once all its founders have stored the same *charter*,
-//! the list of their ids, and it never mixes with a group that has another history. So if Ana starts hosts a and b but
-//! forgets c, nothing happens, and `folkmoot status` has to tell her why. Where waiting does not help, the text also
-//! says what to do. `bootstrap/diagnosis.rs` and `group/gate.rs` decide which obstacle applies.
+//! group would rather wait than exist twice. It is founded only once all its founders have stored the same *initial
+//! configuration*, the list of their ids, and it never mixes with a group that has another history. So if Ana starts
+//! hosts a and b but forgets c, nothing happens, and `folkmoot status` has to tell her why. Where waiting does not
+//! help, the text also says what to do. `bootstrap/diagnosis.rs` and `group/gate.rs` decide which obstacle applies.
 //!
 //! Constants such as `VOTERS` stand for the names of settings, which differ between the program and the library.
 //! `LEADER` is the setting with the addresses to join through, which need not be those of the leader.
@@ -17,7 +17,7 @@ use thiserror::Error;
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Error)]
 #[non_exhaustive]
 pub enum Obstacle {
-    /// The group is founded once the members at these addresses are up and have stored the charter.
+    /// The group is founded once the members at these addresses are up and have stored the initial configuration.
     #[error("waiting for {} to found the group", list(.0))]
     Absent(Vec<Address>),
     /// The addresses name another number of members than there are to be voters.
@@ -63,7 +63,7 @@ pub enum Obstacle {
     )]
     LostHistory,
     /// The members at these addresses belong to a group that was restored from a backup of this member's. A restore
-    /// makes a new charter, so the two never mix.
+    /// makes a new initial configuration, so the two never mix.
     #[error(
         "another history answers at {}, restored from a backup of this group: to join it, move this data directory \
          aside and start again; if that is only a drill, check {LEADER}",
@@ -80,13 +80,14 @@ pub enum Obstacle {
     /// This member may only join a group, and none has answered at these addresses.
     #[error("waiting for a member of the group at {}, because {JOIN_ONLY} forbids founding one", list(.0))]
     NoGroup(Vec<Address>),
-    /// This member has stored the charter. The founders at these addresses are up, but have not stored it.
+    /// This member has stored the initial configuration. The founders at these addresses are up, but have not stored
+    /// it.
     #[error(
         "waiting for {} to agree to found the group: if a founder runs with {JOIN_ONLY} or {OBSERVER}, restart it \
          without that",
         list(.0)
     )]
-    Unpledged(Vec<Address>),
+    NotVoted(Vec<Address>),
     /// This member is about to found a group with one voter. If it has lost its disk, its earlier group may still be
     /// running, so it first gives that group's members time to dial it.
     #[error("listening for a few seconds before founding the group, in case it exists already and a spare calls")]

@@ -3,7 +3,8 @@
 //! Such groups merge when they meet, and the history with the latest takeover wins. Suppose that Ana restores last
 //! night's backup on a spare machine as a drill, and takes over there. If that machine reached her team, its history
 //! would replace theirs. So a restore gives the group a new *origin*. Each member that joins stores it, and deals only
-//! with peers that show the same one. `group/gate.rs` does the refusing, as it does for the charter of fixed voters.
+//! with peers that show the same one. `group/gate.rs` does the refusing, as it does for the initial configuration of
+//! fixed voters.
 
 use std::sync::LazyLock;
 
@@ -12,17 +13,17 @@ use overlay::PeerId;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use super::charter::Charter;
+use super::initial_config::InitialConfig;
 use crate::timestamp::Timestamp;
 
 /// The origin that all groups share until they are restored.
 pub(crate) static FIRST: LazyLock<Origin> =
-    LazyLock::new(|| Origin(Charter { founders: vec![PeerId::new(Uuid::nil())], is_sealed: true }));
+    LazyLock::new(|| Origin(InitialConfig { founders: vec![PeerId::new(Uuid::nil())], is_sealed: true }));
 
-/// Where a group without fixed voters comes from. It has the form of a charter, which shows the descent of a restored
-/// group, but it names no voter.
+/// Where a group without fixed voters comes from. It has the form of an initial configuration, which shows the descent
+/// of a restored group, but it names no voter.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-pub struct Origin(pub(crate) Charter);
+pub struct Origin(pub(crate) InitialConfig);
 
 impl Origin {
     /// Returns the origin of the group that a restore founds. `hash` is the running hash at the backup's last entry.

@@ -8,15 +8,16 @@
 //! An index alone is not enough for this, for two reasons:
 //!
 //! - After a *takeover*, in which an operator lets a minority go on without the other voters, two histories can have
-//!   different entries at index 100. So a [`Position`] also has the *regime*, which is the id of its history, and a
-//!   running hash of all entries so far. A log's *lineage* says which regime it had at each index.
+//!   different entries at index 100. So a [`Position`] also has the *history*, which is the id of its history, and a
+//!   running hash of all entries so far. A log's *lineage* says which history it had at each index.
 //! - The log may hold a message twice, or ahead of an earlier one by the same author. So [`Progress`] also has the
 //!   deduplication table, which says which entries to skip.
 
 use std::io::{self, Read, Write};
 
 use history::{
-    Applied, Entries, Entry, Index, Lineage, Log, MessageId, Regime, RunningHash, Say, Session, SessionRow, Snapshot,
+    Applied, Entries, Entry, HistoryId, Index, Lineage, Log, LogRecord, MessageId, RunningHash, Session, SessionRow,
+    Snapshot,
 };
 use overlay::PeerId;
 use serde::de::DeserializeOwned;
@@ -32,7 +33,7 @@ use crate::event;
 pub struct Position {
     index: u64,
     hash: RunningHash,
-    regime: Option<Regime<PeerId>>,
+    history_id: Option<HistoryId<PeerId>>,
 }
 
 /// A [`Position`] with the deduplication table up to there. The log may hold an entry twice, and only that table tells.
@@ -78,7 +79,7 @@ impl Excerpt {
     /// Returns true if another member's state at this position can replace entries that are missing here. It must
     /// belong to the same history, for after a takeover some members may still follow the old one.
     pub fn admits(&self, position: Position) -> bool {
-        position.regime == self.lineage.at(position.index)
+        position.history_id == self.lineage.at(position.index)
     }
 
     /// Returns roughly how many bytes the entries take.
@@ -90,7 +91,7 @@ impl Excerpt {
 impl Position {
     /// Returns the position after all that a log has confirmed.
     pub fn end_of(log: &Log<PeerId>) -> Self {
-        Self { index: log.decided(), hash: log.hash(), regime: log.lineage().at(log.decided()) }
+        Self { index: log.decided(), hash: log.hash(), history_id: log.lineage().at(log.decided()) }
     }
 
     /// Returns the index of the last entry, or 0 at the start.
@@ -127,17 +128,17 @@ impl Position {
 
     /// Returns true if a log is known not to lead through this position.
     pub fn has_diverged(&self, log: &Log<PeerId>) -> bool {
-        // Every log leads through the start, which has no regime. A lineage that does not cover the index proves
+        // Every log leads through the start, which has no history. A lineage that does not cover the index proves
         // nothing.
-        let Some(mine) = self.regime else { return false };
+        let Some(mine) = self.history_id else { return false };
         let Some(theirs) = log.lineage().at(self.index) else { return false };
         // A state may be ahead of its log, and have seen a takeover that the log has yet to confirm. Each takeover
-        // raises the regime's number, so the state's is then the greater. That excuses the difference only while the
+        // raises the history's number, so the state's is then the greater. That excuses the difference only while the
         // log has *accepted* the takeover, that is, holds it as an unconfirmed entry. If the log has dropped it, this
         // member would go on serving an abandoned state.
         let may_follow = log.decided() < self.index
             && theirs.number < mine.number
-            && log.accepted_regime().is_some_and(|accepted| mine.number <= accepted.number);
+            && log.accepted_history().is_some_and(|accepted| mine.number <= accepted.number);
         if mine != theirs && !may_follow {
             return true;
         }
@@ -150,7 +151,7 @@ impl Progress {
     /// Returns the progress at a snapshot of the log, for a state that no earlier entry has changed.
     pub fn at(snapshot: Snapshot<PeerId>) -> Self {
         let Snapshot { index, hash, lineage, applied, .. } = snapshot;
-        Self { position: Position { index, hash, regime: lineage.at(index) }, applied }
+        Self { position: Position { index, hash, history_id: lineage.at(index) }, applied }
     }
 
     /// Reads what [`write`](Self::write) wrote at a position, and not a byte more.
@@ -195,7 +196,7 @@ impl Progress {
     ///
     /// If the excerpt does not follow the position.
     pub fn advance(&mut self, excerpt: &Excerpt, mut apply: impl FnMut(&event::Entry)) {
-        self.advance_with(excerpt, |index, say| own_entry(index, say).iter().for_each(&mut apply));
+        self.advance_with(excerpt, |index, record| own_entry(index, record).iter().for_each(&mut apply));
     }
 
     /// Like [`advance`](Self::advance), but passes the index, id and bytes of each command for the keyspace, the
@@ -205,14 +206,14 @@ impl Progress {
     ///
     /// If the excerpt does not follow the position.
     pub fn advance_keyspace(&mut self, excerpt: &Excerpt, mut apply: impl FnMut(u64, MessageId, &[u8])) {
-        self.advance_with(excerpt, |index, say| {
-            if let Some(command) = say.body.strip_prefix(&COMMAND) {
-                apply(index.number(), say.id, command);
+        self.advance_with(excerpt, |index, record| {
+            if let Some(command) = record.body.strip_prefix(&COMMAND) {
+                apply(index.number(), record.id, command);
             }
         });
     }
 
-    fn advance_with(&mut self, excerpt: &Excerpt, mut apply: impl FnMut(Index, &Say)) {
+    fn advance_with(&mut self, excerpt: &Excerpt, mut apply: impl FnMut(Index, &LogRecord)) {
         let Self { position, applied } = self;
         assert_eq!(excerpt.after, position.index, "replicated state must apply every entry once");
         // These are the indexes of the messages that are repeats, or have come too early.
@@ -223,13 +224,13 @@ impl Progress {
             position.index = index.number();
             position.hash = final_hash.unwrap_or_else(|| position.hash.then(&entry));
             // A line is a message from a member. Other entries, such as a change of the voters, are only hashed.
-            if let Entry::Line(say) = &*entry
+            if let Entry::Record(record) = &*entry
                 && !skipped.contains(&index.number())
             {
-                apply(index, say);
+                apply(index, record);
             }
         }
-        position.regime = excerpt.lineage.at(position.index);
+        position.history_id = excerpt.lineage.at(position.index);
     }
 }
 
@@ -255,7 +256,7 @@ mod tests {
         let (author, mut seen) = (Author::new(Uuid::from_u128(1), 1), Vec::new());
         let line = |&number: &u64| {
             let (id, body) = (MessageId { session: author.session(), number }, b"\0\0\0\x01\0\x01\0\0\0\0\0\0\0\x01x");
-            let say = Say {
+            let record = LogRecord {
                 id,
                 lamport: number + 1,
                 after: None,
@@ -263,7 +264,7 @@ mod tests {
                 body: body[..].into(),
                 author: Some(author),
             };
-            std::sync::Arc::new(Entry::Line(say))
+            std::sync::Arc::new(Entry::Record(record))
         };
         let (after, entries) = (progress.position.index, numbers.iter().map(line).collect());
         let excerpt = Excerpt { after, limit: u64::MAX, entries, lineage: Lineage::default(), hashes: None };
@@ -274,10 +275,11 @@ mod tests {
     #[test]
     fn a_state_of_the_history_that_a_takeover_left_fills_no_gap() {
         let founder = PeerId::new(Uuid::from_u128(1));
-        let (old, new) = (Regime::founded(founder), Regime::founded(founder).taken_over(founder));
+        let (old, new) = (HistoryId::founded(founder), HistoryId::founded(founder).taken_over(founder));
         let lineage = Lineage::known_from(1, old).then(&[(10, new)]);
         let gap = Excerpt { after: 0, limit: 5, entries: Entries::default(), lineage, hashes: None };
-        let admits = |(index, regime)| gap.admits(Position { index, regime: Some(regime), ..Position::default() });
+        let admits =
+            |(index, history_id)| gap.admits(Position { index, history_id: Some(history_id), ..Position::default() });
         assert_eq!([(9, old), (10, old), (10, new)].map(admits), [true, false, true]);
     }
 

@@ -20,7 +20,7 @@ use overlay::wording::{DATA_DIR, LEADER, UPGRADE, VOTERS};
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-use super::charter::{VoterCount, VoterCountError};
+use super::initial_config::{VoterCount, VoterCountError};
 use crate::error::Ended;
 use crate::name::Name;
 

@@ -88,8 +88,9 @@ impl Group {
             if let Some((to, accept)) = members[sender].split_accept(&mut transmit, now) {
                 to.into_iter().for_each(|to| members[usize::from(to)].handle_compact(from, accept.clone(), now));
             }
-            if let Some((to, lesson)) = members[sender].split_lesson(&mut transmit, now) {
-                to.into_iter().for_each(|to| members[usize::from(to)].handle_lesson(from, lesson.clone(), now));
+            if let Some((to, catch_up_batch)) = members[sender].split_catch_up_batch(&mut transmit, now) {
+                to.into_iter()
+                    .for_each(|to| members[usize::from(to)].handle_catch_up_batch(from, catch_up_batch.clone(), now));
             }
             for to in transmit.to {
                 assert!(format!("{:?}", transmit.message).len() < MESSAGE_BYTES, "a message has travelled twice");

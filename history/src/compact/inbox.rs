@@ -6,7 +6,7 @@
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
-use super::{CompactAccept, CompactLesson, Received};
+use super::{CompactAccept, CompactCatchUpBatch, Received};
 use crate::{Log, LogMessage, Peer};
 
 /// The longest wait while the leader may need this member's vote, so that a slow author cannot hold up the others.
@@ -35,7 +35,7 @@ struct Held<P> {
 #[derive(Clone, Debug)]
 enum Content<P> {
     Compact(CompactAccept<P>),
-    Lesson(CompactLesson<P>),
+    CatchUpBatch(CompactCatchUpBatch<P>),
     Whole(Box<LogMessage<P>>),
 }
 
@@ -49,8 +49,8 @@ impl<P: Peer> Inbox<P> {
         self.push(from, accept.pieces.weight(), Content::Compact(accept), now);
     }
 
-    pub(crate) fn push_lesson(&mut self, from: P, lesson: CompactLesson<P>, now: Instant) {
-        self.push(from, lesson.weight(), Content::Lesson(lesson), now);
+    pub(crate) fn push_catch_up_batch(&mut self, from: P, catch_up_batch: CompactCatchUpBatch<P>, now: Instant) {
+        self.push(from, catch_up_batch.weight(), Content::CatchUpBatch(catch_up_batch), now);
     }
 
     /// Returns a message for the log, unless it has to wait behind an earlier one.
@@ -68,8 +68,8 @@ impl<P: Peer> Inbox<P> {
                 0
             }
             // Either would show a gap, and the log would fetch the very entries that wait here.
-            LogMessage::Learn(lesson) if self.is_lesson_first() => lesson.entries.weight(),
-            LogMessage::Status { .. } if self.is_lesson_first() => 0,
+            LogMessage::Learn(catch_up_batch) if self.is_catch_up_batch_first() => catch_up_batch.entries.weight(),
+            LogMessage::Status { .. } if self.is_catch_up_batch_first() => 0,
             _ => return Some(message),
         };
         self.push(from, weight, Content::Whole(Box::new(message)), now);
@@ -92,7 +92,7 @@ impl<P: Peer> Inbox<P> {
             self.weight -= weight;
             let message = match content {
                 Content::Whole(message) => Some(*message),
-                Content::Lesson(lesson) => lesson.complete(from, received, log),
+                Content::CatchUpBatch(catch_up_batch) => catch_up_batch.complete(from, received, log),
                 Content::Compact(accept) => {
                     // The log would not take the entries of another leader, so they are not worth the work.
                     let is_followed = accept.ballot.peer == from && log.follows(accept.ballot);
@@ -108,12 +108,12 @@ impl<P: Peer> Inbox<P> {
     /// Returns the time at which the first message stops waiting.
     pub(crate) fn deadline(&self, log: &Log<P>) -> Option<Instant> {
         let came = self.queue.front()?.came;
-        let is_decided_by_others = self.is_lesson_first() || log.accepted_len() < self.decided;
-        Some(came + if is_decided_by_others { log.patience() } else { VOTE_WAIT })
+        let is_decided_by_others = self.is_catch_up_batch_first() || log.accepted_len() < self.decided;
+        Some(came + if is_decided_by_others { log.timeout() } else { VOTE_WAIT })
     }
 
-    fn is_lesson_first(&self) -> bool {
-        self.queue.front().is_some_and(|first| matches!(first.content, Content::Lesson(_)))
+    fn is_catch_up_batch_first(&self) -> bool {
+        self.queue.front().is_some_and(|first| matches!(first.content, Content::CatchUpBatch(_)))
     }
 
     fn push(&mut self, from: P, weight: usize, content: Content<P>, now: Instant) {
@@ -127,7 +127,7 @@ impl<P: Peer> Held<P> {
     fn awaits_author(&self, received: Received<'_, P>, log: &Log<P>) -> bool {
         match &self.content {
             Content::Compact(accept) => accept.awaits_author(received, log),
-            Content::Lesson(lesson) => lesson.awaits_author(self.from, received, log),
+            Content::CatchUpBatch(catch_up_batch) => catch_up_batch.awaits_author(self.from, received, log),
             Content::Whole(_) => false,
         }
     }

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use super::{CompactAccept, CompactLesson, is_worth_a_name};
+use super::{CompactAccept, CompactCatchUpBatch, is_worth_a_name};
 use crate::{Log, LogMessage, LogTransmit, Peer};
 
 /// The time for which a follower gets whole entries after it has lost some. During a flood, its pool may lack messages
@@ -22,7 +22,7 @@ pub(crate) struct Naming<P> {
     excused_until: BTreeMap<P, Instant>,
     /// The decided length at each peer's last fetch. Entries up to there answer that fetch, and so must be whole.
     fetched_through: BTreeMap<P, u64>,
-    /// The peers that were sent a compact lesson since their last fetch.
+    /// The peers that were sent a compact catch-up batch since their last fetch.
     learners: BTreeSet<P>,
 }
 
@@ -72,7 +72,7 @@ impl<P: Peer> Naming<P> {
         now: Instant,
     ) -> Option<(Vec<P>, CompactAccept<P>)> {
         let LogMessage::Accept { entries, .. } = &transmit.message else { return None };
-        entries.batches().find(|lines| is_worth_a_name(lines))?;
+        entries.batches().find(|records| is_worth_a_name(records))?;
         let resolves = |follower: &P| self.suits(*follower, now);
         let (resolving, others): (Vec<P>, Vec<P>) = transmit.to.iter().copied().partition(resolves);
         if resolving.is_empty() {
@@ -84,17 +84,17 @@ impl<P: Peer> Naming<P> {
     }
 
     /// Does the same for the news of decided entries.
-    pub(crate) fn split_lesson(
+    pub(crate) fn split_catch_up_batch(
         &mut self,
         transmit: &mut LogTransmit<P>,
         log: &mut Log<P>,
         now: Instant,
-    ) -> Option<(Vec<P>, CompactLesson<P>)> {
-        let LogMessage::Learn(lesson) = &transmit.message else { return None };
-        let is_news = |peer: &P| self.fetched_through.get(peer).is_none_or(|end| *end <= lesson.from);
+    ) -> Option<(Vec<P>, CompactCatchUpBatch<P>)> {
+        let LogMessage::Learn(catch_up_batch) = &transmit.message else { return None };
+        let is_news = |peer: &P| self.fetched_through.get(peer).is_none_or(|end| *end <= catch_up_batch.from);
         let resolves = |peer: &P| is_news(peer) && self.suits(*peer, now);
         transmit.to.iter().find(|peer| resolves(peer))?;
-        let compact = CompactLesson::new(lesson, Some(log))?;
+        let compact = CompactCatchUpBatch::new(catch_up_batch, Some(log))?;
         let resolving: Vec<P> = transmit.to.extract_if(.., |peer| resolves(peer)).collect();
         self.learners.extend(&resolving);
         Some((resolving, compact))

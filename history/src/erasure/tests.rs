@@ -4,25 +4,26 @@ use uuid::Uuid;
 use super::*;
 use crate::{Entries, Entry, MessageId, Piece, Session, is_tombstone, readable};
 
-/// Erases the lines with these numbers.
+/// Erases the records with these numbers.
 #[derive(Debug)]
 struct Numbers(Vec<u64>);
 
 impl Eraser for Numbers {
-    fn remains(&self, lines: &Batch) -> BTreeMap<u64, Bytes> {
-        let chosen = lines.lines().filter(|line| self.0.contains(&line.id.number) && !is_tombstone(&line.body));
-        chosen.map(|line| (line.id.number, Bytes::from_static(b"gone"))).collect()
+    fn remains(&self, records: &Batch) -> BTreeMap<u64, Bytes> {
+        let chosen =
+            records.records().filter(|record| self.0.contains(&record.id.number) && !is_tombstone(&record.body));
+        chosen.map(|record| (record.id.number, Bytes::from_static(b"gone"))).collect()
     }
 }
 
-fn line(number: u64, body: Vec<u8>) -> Say {
+fn record(number: u64, body: Vec<u8>) -> LogRecord {
     let id = MessageId { session: Session::new(Uuid::from_u128(1)), number };
-    Say { id, lamport: number + 1, after: None, heads: Vec::new(), body: body.into(), author: None }
+    LogRecord { id, lamport: number + 1, after: None, heads: Vec::new(), body: body.into(), author: None }
 }
 
 fn log_of(sizes: &[usize]) -> Entries<u8> {
-    let lines = (0..).zip(sizes).map(|(number, size)| line(number, vec![b'x'; *size]));
-    Batch::gather(lines).into_iter().map(Piece::Lines).collect()
+    let records = (0..).zip(sizes).map(|(number, size)| record(number, vec![b'x'; *size]));
+    Batch::gather(records).into_iter().map(Piece::Records).collect()
 }
 
 fn hash_of(tag: u16) -> RunningHash {
@@ -31,7 +32,7 @@ fn hash_of(tag: u16) -> RunningHash {
 
 proptest! {
     #[test]
-    fn erasing_changes_no_hash_and_no_other_line(
+    fn erasing_changes_no_hash_and_no_other_record(
         sizes in prop::collection::vec(prop::sample::select(vec![0, 9, 20_000, 65_510]), 1..9),
         chosen in prop::collection::vec(0..9_u64, 0..4),
     ) {
@@ -42,9 +43,9 @@ proptest! {
         prop_assert_eq!(erased.weight(), erased.pieces().map(Piece::weight).sum::<usize>());
         for at in 0..original.len() {
             prop_assert_eq!(erased.hash_after(hash_of(1), 0..at + 1), original.hash_after(hash_of(1), 0..at + 1));
-            let Some(Entry::Line(line)) = erased.get(at).as_deref().cloned() else { panic!("entry {at} is lost") };
+            let Some(Entry::Record(record)) = erased.get(at).as_deref().cloned() else { panic!("entry {at} is lost") };
             if chosen.contains(&at) {
-                prop_assert_eq!(readable(&line.body), b"gone");
+                prop_assert_eq!(readable(&record.body), b"gone");
             } else {
                 prop_assert_eq!(erased.get(at), original.get(at));
             }
@@ -54,13 +55,14 @@ proptest! {
 
 #[test]
 fn a_tombstone_hides_no_earlier_divergence() {
-    let tombstone = Entry::<u8>::Line(line(0, b"secret".into()).erased(&Numbers(vec![0]), Some(hash_of(1))).unwrap());
+    let tombstone =
+        Entry::<u8>::Record(record(0, b"secret".into()).erased(&Numbers(vec![0]), Some(hash_of(1))).unwrap());
     assert_ne!(hash_of(2).then(&tombstone), hash_of(1).then(&tombstone));
     assert_ne!(hash_of(2).then(&tombstone), hash_of(3).then(&tombstone));
 }
 
 #[test]
-fn a_line_and_its_tombstone_are_the_same_entry_only_where_it_was_erased() {
+fn a_record_and_its_tombstone_are_the_same_entry_only_where_it_was_erased() {
     let original = log_of(&[9, 9, 9]);
     let mut erased = original.clone();
     erased.erase(&Numbers(vec![1]), hash_of(1));

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use tracing::debug;
 
-use crate::{Log, Peer, Regime};
+use crate::{HistoryId, Log, Peer};
 
 /// The lag at which a member is behind, in heartbeats.
 const LAG_HEARTBEATS: u32 = 4;
@@ -42,7 +42,7 @@ pub(super) struct Lag<P> {
     position: Position,
     /// The leader and the history that the marks are about.
     leader: Option<P>,
-    history: Option<Regime<P>>,
+    history: Option<HistoryId<P>>,
     /// The reported lengths that the log has not reached, oldest first.
     marks: VecDeque<Mark>,
     /// The greatest reported length, and when it was first reported.
@@ -80,7 +80,7 @@ impl<P: Peer> Lag<P> {
     }
 
     /// Notes how much a peer has decided, if it is the elected leader.
-    pub(super) fn note(&mut self, from: P, history: Regime<P>, decided: u64, log: &Log<P>, now: Instant) {
+    pub(super) fn note(&mut self, from: P, history: HistoryId<P>, decided: u64, log: &Log<P>, now: Instant) {
         if self.leader != Some(from) {
             return;
         }
@@ -129,7 +129,7 @@ impl<P: Peer> Lag<P> {
         if is_level || self.position != Position::InStep || log.established().is_some() {
             self.is_starting = false;
         }
-        // The patience of slow links would not do as a limit, because it grows with the very queue that must be avoided.
+        // The timeout of slow links would not do as a limit, because it grows with the very queue that must be avoided.
         let limit = log.heartbeat() * LAG_HEARTBEATS;
         let is_close = lag < limit / 2;
         if self.position != Position::Behind {
@@ -181,7 +181,7 @@ impl<P: Peer> Lag<P> {
 
     fn measure(&mut self, log: &Log<P>, now: Instant) -> Duration {
         // Lengths of different histories cannot be compared. Such a log may also need a sync to enter the leader's.
-        if self.marks.is_empty() || self.history != log.regime() {
+        if self.marks.is_empty() || self.history != log.history_id() {
             return Duration::ZERO;
         }
         // A voter that has accepted the entries lacks only the news of their decision, and the quorum may depend on it.

@@ -24,7 +24,7 @@ use serde::{Deserialize, Serialize};
 use self::intake::Intake;
 use self::lag::{Lag, Position};
 use self::outflow::Outflow;
-use crate::{Batch, Log, MessageId, Peer, Regime, To};
+use crate::{Batch, HistoryId, Log, MessageId, Peer, To};
 
 /// How long a request for a reduced feed lasts, in case the request that ends it is lost.
 const REQUEST_LIFETIME: Duration = Duration::from_secs(3);
@@ -35,10 +35,10 @@ const MAX_TRANSMITS: usize = 1_024;
 /// A message of flow control. It should overtake the messages of the pool and the log, and may be lost or ignored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum FlowMessage<P> {
-    /// From a busy leader to everybody. Its heartbeats say the same, but they wait in line behind the entries.
+    /// From a busy leader to everybody. Its heartbeats say the same, but they wait in record behind the entries.
     Progress {
         /// The history of the leader's log.
-        history: Regime<P>,
+        history: HistoryId<P>,
         /// The number of decided entries.
         decided: u64,
     },
@@ -99,9 +99,9 @@ impl<P: Peer> Flow<P> {
     }
 
     /// Counts messages that a peer has sent to the pool.
-    pub(crate) fn note_received(&mut self, from: P, lines: &Batch) {
+    pub(crate) fn note_received(&mut self, from: P, records: &Batch) {
         if self.is_behind() || self.lag.is_starting() {
-            self.intake.note_pushed(from, lines.weight());
+            self.intake.note_pushed(from, records.weight());
         }
     }
 
@@ -120,7 +120,7 @@ impl<P: Peer> Flow<P> {
             self.intake.forget_pushed();
         }
         if self.is_merging() {
-            self.rejoins_at = Some(now + 2 * log.patience());
+            self.rejoins_at = Some(now + 2 * log.timeout());
         }
         log.set_behind(self.is_behind());
         if self.lag.has_relapsed() {

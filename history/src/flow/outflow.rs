@@ -59,7 +59,7 @@ impl<P: Peer> Outflow<P> {
         }
         self.unreported = 0;
         self.next_report = now + log.heartbeat();
-        let history = log.regime()?;
+        let history = log.history_id()?;
         let leads = log.established().is_some();
         if leads { Some(FlowMessage::Progress { history, decided: log.decided() }) } else { None }
     }

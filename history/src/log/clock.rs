@@ -8,12 +8,12 @@ pub(crate) struct Clock {
     pub(crate) now: Instant,
     pub(crate) heartbeat: Duration,
     /// The time that an answer may take: four heartbeats, or more over slow links.
-    pub(crate) patience: Duration,
+    pub(crate) timeout: Duration,
 }
 
 impl Clock {
-    /// Returns what slow links add to the patience.
+    /// Returns what slow links add to the timeout.
     pub(crate) fn slack(self) -> Duration {
-        self.patience.saturating_sub(4 * self.heartbeat)
+        self.timeout.saturating_sub(4 * self.heartbeat)
     }
 }

@@ -1,4 +1,4 @@
-//! The table that applies each confirmed line at most once, even if the log holds it twice.
+//! The table that applies each confirmed record at most once, even if the log holds it twice.
 //!
 //! The table depends on the log alone. Every member that has folded the same entries has the same table, whatever it
 //! saw before. The application folds the same entries into its own state, beside this table.
@@ -9,23 +9,23 @@ use std::hash::{Hash, Hasher};
 use serde::{Deserialize, Serialize};
 
 use crate::log::{Entries, Entry, Peer, Piece};
-use crate::{Author, Batch, MessageId, Say, Session};
+use crate::{Author, Batch, LogRecord, MessageId, Session};
 
 /// The most sessions in the table: about 8 MiB. Above it the table forgets the session that was silent for the longest.
 pub const MAX_APPLIED_SESSIONS: usize = 65_536;
 
 /// The exactly-once table: for each session, the number to apply next.
 ///
-/// Above [`MAX_APPLIED_SESSIONS`] the table forgets the session whose last line has the lowest index. The floor rises
-/// to the Lamport time of that line. A line of an unknown session at or below the floor is expired. The group may have
-/// applied it before, so it never applies it again. The floor is a Lamport time and not the time in the session's id,
-/// because a clock may be wrong by decades.
+/// Above [`MAX_APPLIED_SESSIONS`] the table forgets the session whose last record has the lowest index. The floor rises
+/// to the Lamport time of that record. A record of an unknown session at or below the floor is expired. The group may
+/// have applied it before, so it never applies it again. The floor is a Lamport time and not the time in the session's
+/// id, because a clock may be wrong by decades.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Applied {
     limit: usize,
     floor: u64,
     sessions: BTreeMap<Session, Row>,
-    /// The sessions by the index of their last line, kept while the table is full. The table forgets the first one
+    /// The sessions by the index of their last record, kept while the table is full. The table forgets the first one
     /// next.
     by_last: BTreeSet<(u64, Session)>,
 }
@@ -46,8 +46,8 @@ impl Row {
     }
 }
 
-/// The author of a session's last line, whose session the table has checked. That spares the next lines a hash. It is
-/// no part of the table's state, and a snapshot leaves it out.
+/// The author of a session's last record, whose session the table has checked. That spares the next records a hash. It
+/// is no part of the table's state, and a snapshot leaves it out.
 #[derive(Clone, Copy, Debug, Default)]
 struct Checked(Option<Author>);
 
@@ -69,18 +69,18 @@ impl Hash for Checked {
     fn hash<H: Hasher>(&self, _: &mut H) {}
 }
 
-/// The outcome of a line in the log.
+/// The outcome of a record in the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
-    /// The line was the next of its session.
+    /// The record was the next of its session.
     Applied,
-    /// The table has applied the line before.
+    /// The table has applied the record before.
     Repeated,
-    /// The line is not the next of its session. No honest leader proposes such a line.
+    /// The record is not the next of its session. No honest leader proposes such a record.
     Early,
-    /// The line's session is unknown, and the line is not newer than the floor.
+    /// The record's session is unknown, and the record is not newer than the floor.
     Expired,
-    /// The line's session is not one of its author. So the real line with this id can still apply.
+    /// The record's session is not one of its author. So the real record with this id can still apply.
     Forged,
 }
 
@@ -91,9 +91,9 @@ pub struct SessionRow {
     pub session: Session,
     /// The next number to apply.
     pub next: u64,
-    /// The index of the session's last line.
+    /// The index of the session's last record.
     pub last: u64,
-    /// The Lamport time of the session's last line.
+    /// The Lamport time of the session's last record.
     pub lamport: u64,
 }
 
@@ -119,14 +119,15 @@ impl Applied {
         table
     }
 
-    /// Folds the line at `index` into the table, and returns its outcome.
-    pub fn apply(&mut self, say: &Say, index: u64) -> Verdict {
-        let verdict = self.verdict(say);
-        self.apply_lines(&say.clone().into(), index);
+    /// Folds the record at `index` into the table, and returns its outcome.
+    pub fn apply(&mut self, record: &LogRecord, index: u64) -> Verdict {
+        let verdict = self.verdict(record);
+        self.apply_records(&record.clone().into(), index);
         verdict
     }
 
-    /// Folds the entries after the index `after` into the table. Returns the indexes of the lines that it does not apply.
+    /// Folds the entries after the index `after` into the table. Returns the indexes of the records that it does not
+    /// apply.
     pub fn fold_all<P: Peer>(&mut self, entries: &Entries<P>, after: u64) -> BTreeSet<u64> {
         entries.indexed(after).flat_map(|(index, piece)| index..index + self.fold(piece, index)).collect()
     }
@@ -135,7 +136,7 @@ impl Applied {
     /// apply. It applies all others.
     pub(crate) fn fold<P: Peer>(&mut self, piece: &Piece<P>, index: u64) -> u64 {
         match piece {
-            Piece::Lines(lines) => return self.apply_lines(lines, index),
+            Piece::Records(records) => return self.apply_records(records, index),
             Piece::Other(entry) => {
                 if let Entry::Skip { session, next } = **entry {
                     self.skip(session, next, index);
@@ -145,30 +146,30 @@ impl Applied {
         0
     }
 
-    /// Does the same for lines. Those that the table has applied before come first.
-    fn apply_lines(&mut self, lines: &Batch, index: u64) -> u64 {
-        let session = lines.session();
-        let author = lines.author();
-        let numbers = lines.numbers();
-        let (first_lamport, lamport) = lines.lamports();
+    /// Does the same for records. Those that the table has applied before come first.
+    fn apply_records(&mut self, records: &Batch, index: u64) -> u64 {
+        let session = records.session();
+        let author = records.author();
+        let numbers = records.numbers();
+        let (first_lamport, lamport) = records.lamports();
         let next = self.next(session).clamp(numbers.start, numbers.end);
         let repeated = next - numbers.start;
         let id = MessageId { session, number: next };
         if next == numbers.end || self.judge(author, id, first_lamport.saturating_add(repeated)) != Verdict::Applied {
-            return lines.count();
+            return records.count();
         }
-        let last = index + lines.count() - 1;
+        let last = index + records.count() - 1;
         self.put(session, Row { next: numbers.end, last, lamport, checked: Checked(author) });
         repeated
     }
 
-    /// Returns true if the table would apply all of these lines next.
-    pub(crate) fn awaits(&self, lines: &Batch) -> bool {
-        let id = MessageId { session: lines.session(), number: lines.numbers().start };
-        self.judge(lines.author(), id, lines.lamports().0) == Verdict::Applied
+    /// Returns true if the table would apply all of these records next.
+    pub(crate) fn awaits(&self, records: &Batch) -> bool {
+        let id = MessageId { session: records.session(), number: records.numbers().start };
+        self.judge(records.author(), id, records.lamports().0) == Verdict::Applied
     }
 
-    /// Counts the lines of a session below `next` as applied.
+    /// Counts the records of a session below `next` as applied.
     fn skip(&mut self, session: Session, next: u64, index: u64) {
         let known = self.sessions.get(&session).copied();
         if known.is_none_or(|row| row.next < next) {
@@ -177,9 +178,9 @@ impl Applied {
         }
     }
 
-    /// Returns the outcome that a line would have next.
-    pub fn verdict(&self, say: &Say) -> Verdict {
-        self.judge(say.author, say.id, say.lamport)
+    /// Returns the outcome that a record would have next.
+    pub fn verdict(&self, record: &LogRecord) -> Verdict {
+        self.judge(record.author, record.id, record.lamport)
     }
 
     fn judge(&self, author: Option<Author>, id: MessageId, lamport: u64) -> Verdict {
@@ -258,15 +259,15 @@ mod tests {
     use super::*;
     use crate::MessageId;
 
-    fn line(session: u128, number: u64, lamport: u64) -> Say {
+    fn record(session: u128, number: u64, lamport: u64) -> LogRecord {
         let id = MessageId { session: Session::new(Uuid::from_u128(session)), number };
-        Say { id, lamport, after: None, heads: Vec::new(), body: Bytes::new(), author: None }
+        LogRecord { id, lamport, after: None, heads: Vec::new(), body: Bytes::new(), author: None }
     }
 
     #[test]
-    fn a_session_is_applied_in_order_and_each_line_once() {
+    fn a_session_is_applied_in_order_and_each_record_once() {
         let mut table = Applied::default();
-        let verdicts = [(0, 1), (0, 1), (2, 3), (1, 2), (1, 2)].map(|(n, t)| table.apply(&line(1, n, t), t));
+        let verdicts = [(0, 1), (0, 1), (2, 3), (1, 2), (1, 2)].map(|(n, t)| table.apply(&record(1, n, t), t));
         use Verdict::{Applied as Yes, Early, Repeated};
         assert_eq!(verdicts, [Yes, Repeated, Early, Yes, Repeated]);
     }
@@ -275,31 +276,31 @@ mod tests {
     fn what_was_forgotten_is_never_applied_again() {
         let mut table = Applied::with_limit(2);
         for (session, lamport) in [(1, 10), (2, 20), (3, 30)] {
-            assert_eq!(table.apply(&line(session, 0, lamport), lamport), Verdict::Applied);
+            assert_eq!(table.apply(&record(session, 0, lamport), lamport), Verdict::Applied);
         }
         assert_eq!((table.len(), table.floor()), (2, 10));
-        assert_eq!(table.apply(&line(1, 0, 10), 31), Verdict::Expired);
+        assert_eq!(table.apply(&record(1, 0, 10), 31), Verdict::Expired);
         assert_eq!(
-            table.apply(&line(4, 0, 11), 32),
+            table.apply(&record(4, 0, 11), 32),
             Verdict::Applied,
             "a later session is not taken for the forgotten"
         );
     }
 
     #[test]
-    fn without_a_floor_a_forgotten_line_would_be_applied_twice() {
+    fn without_a_floor_a_forgotten_record_would_be_applied_twice() {
         let mut broken = Applied::with_limit(1);
-        assert_eq!(broken.apply(&line(1, 0, 1), 1), Verdict::Applied);
-        assert_eq!(broken.apply(&line(2, 0, 2), 2), Verdict::Applied);
+        assert_eq!(broken.apply(&record(1, 0, 1), 1), Verdict::Applied);
+        assert_eq!(broken.apply(&record(2, 0, 2), 2), Verdict::Applied);
         broken.floor = 0;
-        assert_eq!(broken.apply(&line(1, 0, 1), 3), Verdict::Applied, "this is what the floor prevents");
+        assert_eq!(broken.apply(&record(1, 0, 1), 3), Verdict::Applied, "this is what the floor prevents");
     }
 
     #[test]
     fn a_snapshot_is_the_same_table() {
         let mut table = Applied::default();
         for n in 0..5 {
-            table.apply(&line(u128::from(n % 2), n / 2, n + 1), n + 1);
+            table.apply(&record(u128::from(n % 2), n / 2, n + 1), n + 1);
         }
         assert_eq!(Applied::from_rows(table.floor(), table.rows()), table);
     }

@@ -23,7 +23,7 @@ pub enum Op<P> {
     /// The ballot under which the member accepted its log.
     Accepted(Option<Ballot<P>>),
     /// The greatest ballot under which the member may have acknowledged entries of a history that it left.
-    Left(Ballot<P>),
+    Abandon(Ballot<P>),
     /// The removal of all entries after this index.
     Truncate(u64),
     /// New entries at the end of the log.
@@ -35,9 +35,9 @@ pub enum Op<P> {
     },
     /// The index after which the accepted entries move aside. Decided entries that the member learnt take their place
     /// in the log.
-    SetAside(u64),
+    KeepDivergentSuffix(u64),
     /// The removal of the entries that were set aside.
-    DropAside,
+    DropDivergentSuffix,
     /// The number of decided entries. No output waits for this write. If a crash loses it, the restart is slower. If
     /// the lost part contains a configuration, the restarted member also needs the voters before it.
     Decided(u64),
@@ -62,8 +62,8 @@ pub struct Durable<P> {
     pub promised: Option<Ballot<P>>,
     /// See [`Op::Accepted`].
     pub accepted: Option<Ballot<P>>,
-    /// See [`Op::Left`].
-    pub left: Option<Ballot<P>>,
+    /// See [`Op::Abandon`].
+    pub abandoned: Option<Ballot<P>>,
     /// See [`Op::Decided`].
     pub decided: u64,
     /// The latest snapshot, if its index is the start of `entries` or within them.
@@ -72,10 +72,10 @@ pub struct Durable<P> {
     pub base: u64,
     /// The entries of the log.
     pub entries: Entries<P>,
-    /// See [`Op::SetAside`].
+    /// See [`Op::KeepDivergentSuffix`].
     pub fork: Option<u64>,
     /// The accepted entries that were set aside.
-    pub aside: Entries<P>,
+    pub divergent_suffix: Entries<P>,
     /// The snapshot at `base`, if that is not 0.
     pub start: Option<Box<Snapshot<P>>>,
 }
@@ -85,13 +85,13 @@ impl<P> Default for Durable<P> {
         Self {
             promised: None,
             accepted: None,
-            left: None,
+            abandoned: None,
             decided: 0,
             snapshot: None,
             base: 0,
             entries: Entries::default(),
             fork: None,
-            aside: Entries::default(),
+            divergent_suffix: Entries::default(),
             start: None,
         }
     }
@@ -112,7 +112,7 @@ impl<P: Clone> Durable<P> {
 
     /// Returns the length of the accepted log.
     pub fn accepted_len(&self) -> u64 {
-        self.fork.map_or(self.len(), |fork| fork + self.aside.len())
+        self.fork.map_or(self.len(), |fork| fork + self.divergent_suffix.len())
     }
 
     /// Returns true if the length of the log is 0.
@@ -126,7 +126,7 @@ impl<P: Clone> Durable<P> {
             Op::Truncate(0) => true,
             Op::Truncate(len) => self.base <= *len,
             Op::Append { after, .. } => *after == self.len(),
-            Op::SetAside(index) => (self.base..=self.len()).contains(index),
+            Op::KeepDivergentSuffix(index) => (self.base..=self.len()).contains(index),
             Op::Snapshot(snapshot) => (self.base..=self.len()).contains(&snapshot.index),
             Op::Restart { snapshot, kept } => *kept <= self.len().min(snapshot.index),
             _ => true,
@@ -138,7 +138,7 @@ impl<P: Clone> Durable<P> {
         match op {
             Op::Promised(ballot) => self.promised = Some(ballot.clone()),
             Op::Accepted(ballot) => self.accepted = ballot.clone(),
-            Op::Left(ballot) => self.left = Some(ballot.clone()),
+            Op::Abandon(ballot) => self.abandoned = Some(ballot.clone()),
             // The cut is before the first entry, so nothing remains, not even the start snapshot: the log begins anew.
             Op::Truncate(len) if *len < self.base => {
                 self.base = *len;
@@ -158,12 +158,12 @@ impl<P: Clone> Durable<P> {
                 self.entries.truncate(self.offset(*after));
                 self.entries.extend(entries.clone());
             }
-            Op::SetAside(fork) => {
-                self.aside = self.entries.split_off(self.offset(*fork));
+            Op::KeepDivergentSuffix(fork) => {
+                self.divergent_suffix = self.entries.split_off(self.offset(*fork));
                 self.fork = Some(*fork);
             }
-            Op::DropAside => {
-                self.aside = Entries::default();
+            Op::DropDivergentSuffix => {
+                self.divergent_suffix = Entries::default();
                 self.fork = None;
             }
             // Beyond the end it would count for entries that come later.

@@ -6,7 +6,7 @@ use super::durable::Disk;
 use super::entry::Peer;
 use super::message::LogMessage;
 use super::output::{LogEvent, LogTransmit, Read};
-use crate::{Ballot, Regime};
+use crate::{Ballot, HistoryId};
 
 /// The effects that nobody has taken yet. Every part of the log may add to them.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -40,7 +40,7 @@ pub(crate) enum AfterSync<P> {
     /// The acknowledgement of a log of this length, to its leader.
     Accepted(P, Ballot<P>, u64),
     /// The next step of a catch-up, after a batch from a peer that had decided this many entries of a history.
-    Learnt { from: P, history: Regime<P>, decided: u64 },
+    Learnt { from: P, history: HistoryId<P>, decided: u64 },
     /// A leader's promise to itself.
     OwnPromise(Ballot<P>),
     /// The news that the snapshot of this index is durable.

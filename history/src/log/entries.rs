@@ -1,6 +1,6 @@
-//! Entries next to each other. Lines in a row share one [`Batch`], in memory as on the wire.
+//! Entries next to each other. Records in a row share one [`Batch`], in memory as on the wire.
 //!
-//! This is compression alone. Each line still has an index of its own, and entries can be cut anywhere.
+//! This is compression alone. Each record still has an index of its own, and entries can be cut anywhere.
 
 use std::collections::VecDeque;
 use std::hash::{Hash, Hasher};
@@ -45,7 +45,7 @@ impl<P: Hash> Hash for Entries<P> {
     fn hash<H: Hasher>(&self, state: &mut H) {
         for piece in self.pieces() {
             match piece {
-                Piece::Lines(lines) => lines.lines().for_each(|say| say.hash(state)),
+                Piece::Records(records) => records.records().for_each(|record| record.hash(state)),
                 Piece::Other(entry) => entry.hash(state),
             }
         }
@@ -60,23 +60,23 @@ impl<P> FromIterator<Piece<P>> for Entries<P> {
     }
 }
 
-/// Joins lines in a row.
+/// Joins records in a row.
 impl<P> FromIterator<Arc<Entry<P>>> for Entries<P> {
     fn from_iter<I: IntoIterator<Item = Arc<Entry<P>>>>(all: I) -> Self {
         let mut entries = Self::default();
-        let mut lines = Vec::new();
-        let gather = |entries: &mut Self, lines: &mut Vec<_>| {
-            Batch::gather(lines.drain(..)).into_iter().for_each(|lines| entries.push(Piece::Lines(lines)));
+        let mut records = Vec::new();
+        let gather = |entries: &mut Self, records: &mut Vec<_>| {
+            Batch::gather(records.drain(..)).into_iter().for_each(|records| entries.push(Piece::Records(records)));
         };
         for entry in all {
-            if let Entry::Line(say) = &*entry {
-                lines.push(say.clone());
+            if let Entry::Record(record) = &*entry {
+                records.push(record.clone());
             } else {
-                gather(&mut entries, &mut lines);
+                gather(&mut entries, &mut records);
                 entries.push(Piece::Other(entry));
             }
         }
-        gather(&mut entries, &mut lines);
+        gather(&mut entries, &mut records);
         entries
     }
 }
@@ -135,9 +135,9 @@ impl<P> Entries<P> {
         self.pieces.iter().map(|(_, piece)| piece)
     }
 
-    /// Returns the lines among the entries.
+    /// Returns the records among the entries.
     pub(crate) fn batches(&self) -> impl Iterator<Item = &Batch> {
-        self.pieces().filter_map(Piece::lines)
+        self.pieces().filter_map(Piece::records)
     }
 
     /// Returns the pieces, each with the index of its first entry. `after` is the index before all of them.
@@ -221,13 +221,13 @@ impl<P> Entries<P> {
         }
     }
 
-    /// Replaces the piece that begins at the offset `at` by batches with as many lines.
+    /// Replaces the piece that begins at the offset `at` by batches with as many records.
     pub(crate) fn replace(&mut self, at: u64, batches: Vec<Batch>) {
         let mut end = self.gone + at;
         let position = self.pieces.partition_point(|(other_end, _)| *other_end <= end);
         let Some((_, replaced)) = self.pieces.remove(position) else { return };
         self.weight -= replaced.weight();
-        for (position, piece) in (position..).zip(batches.into_iter().map(Piece::Lines)) {
+        for (position, piece) in (position..).zip(batches.into_iter().map(Piece::Records)) {
             end += piece.count();
             self.weight += piece.weight();
             self.pieces.insert(position, (end, piece));
@@ -237,10 +237,10 @@ impl<P> Entries<P> {
     /// Returns the offset of the first entry that must be erased.
     pub(crate) fn first_to_erase(&self, eraser: &dyn Eraser) -> Option<u64> {
         for (index, piece) in self.indexed(0) {
-            if let Some(lines) = piece.lines()
-                && let Some((number, _)) = eraser.remains(lines).pop_first()
+            if let Some(records) = piece.records()
+                && let Some((number, _)) = eraser.remains(records).pop_first()
             {
-                return Some(index - 1 + number - lines.numbers().start);
+                return Some(index - 1 + number - records.numbers().start);
             }
         }
         None
@@ -261,17 +261,17 @@ impl<P> Entries<P> {
 }
 
 impl<P: Peer> Entries<P> {
-    /// Replaces the lines that must be erased by tombstones. `before` is the running hash before the first entry.
+    /// Replaces the records that must be erased by tombstones. `before` is the running hash before the first entry.
     pub fn erase(&mut self, eraser: &dyn Eraser, before: RunningHash) {
         if self.first_to_erase(eraser).is_none() {
             return;
         }
         let mut hash = before;
         for piece in std::mem::take(self).into_pieces() {
-            let erased = piece.lines().and_then(|lines| lines.erased(eraser, || Some(hash)));
+            let erased = piece.records().and_then(|records| records.erased(eraser, || Some(hash)));
             hash = piece.hash_after(hash);
             match erased {
-                Some(batches) => batches.into_iter().for_each(|lines| self.push(Piece::Lines(lines))),
+                Some(batches) => batches.into_iter().for_each(|records| self.push(Piece::Records(records))),
                 None => self.push(piece),
             }
         }
@@ -310,9 +310,9 @@ mod tests {
     use uuid::Uuid;
 
     use super::*;
-    use crate::{MessageId, Say, Session};
+    use crate::{LogRecord, MessageId, Session};
 
-    /// Returns lines of two sessions and notes, in some order.
+    /// Returns records of two sessions and notes, in some order.
     fn any_entries() -> impl Strategy<Value = Vec<Arc<Entry<u8>>>> {
         prop::collection::vec(0..5_u8, 0..12).prop_map(|kinds| {
             let mut next = [0, 0];
@@ -323,7 +323,14 @@ mod tests {
                 *number += 1;
                 let id = MessageId { session: Session::new(Uuid::from_u128(kind.into())), number: *number };
                 let body = Bytes::from(vec![kind; *number as usize]);
-                Arc::new(Entry::Line(Say { id, lamport: *number, after: None, heads: Vec::new(), body, author: None }))
+                Arc::new(Entry::Record(LogRecord {
+                    id,
+                    lamport: *number,
+                    after: None,
+                    heads: Vec::new(),
+                    body,
+                    author: None,
+                }))
             };
             kinds.into_iter().map(|kind| entry(kind / 2 * 2)).collect()
         })

@@ -6,10 +6,10 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use super::limits::ENTRY_OVERHEAD;
-use crate::batch::BorrowedLine;
+use crate::batch::BorrowedRecord;
 pub use crate::hash::RunningHash;
-use crate::hash::feed_line;
-use crate::{Regime, Say, Session};
+use crate::hash::feed_record;
+use crate::{HistoryId, LogRecord, Session};
 
 /// An identifier of a peer: small, ordered, and convertible to a number that is the same on every machine.
 pub trait Peer: Copy + Ord + Debug + Into<u128> {}
@@ -19,8 +19,8 @@ impl<P: Copy + Ord + Debug + Into<u128>> Peer for P {}
 /// One entry of the log.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum Entry<P> {
-    /// A line of the chat.
-    Line(Say),
+    /// A record of the chat.
+    Record(LogRecord),
     /// The voters that confirm the entries after this one.
     Config(Config<P>),
     /// A note of the leader for the application (a member joined, a proposal expired). If the leader dies, the note may
@@ -31,12 +31,12 @@ pub enum Entry<P> {
         /// The content, which the log does not interpret.
         body: Bytes,
     },
-    /// A mark that the lines of a session below `next` count as applied. No reachable member had them when the leader
+    /// A mark that the records of a session below `next` count as applied. No reachable member had them when the leader
     /// wrote this. A history that the group gave up had confirmed them, and no memory or disk kept them.
     Skip {
-        /// The session of the lines.
+        /// The session of the records.
         session: Session,
-        /// The number of the line to apply next.
+        /// The number of the record to apply next.
         next: u64,
     },
 }
@@ -56,9 +56,9 @@ pub struct Config<P> {
 /// along with everything before it. They may, because a person declared the earlier voters dead.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Fork<P> {
-    /// The regime that the takeover begins.
-    pub regime: Regime<P>,
-    /// The last index in common with the regime before.
+    /// The history that the takeover begins.
+    pub history_id: HistoryId<P>,
+    /// The last index in common with the history before.
     pub index: u64,
     /// The running hash at that index.
     pub hash: RunningHash,
@@ -69,7 +69,7 @@ impl RunningHash {
     #[must_use]
     pub fn then<P: Peer>(&self, entry: &Entry<P>) -> Self {
         match entry {
-            Entry::Line(say) => self.then_line(&BorrowedLine::from(say), &mut Vec::new()),
+            Entry::Record(record) => self.then_record(&BorrowedRecord::from(record), &mut Vec::new()),
             _ => self.then_bytes(&mut Vec::new(), |bytes| entry.feed(bytes)),
         }
     }
@@ -80,7 +80,7 @@ impl<P> Entry<P> {
     pub fn weight(&self) -> usize {
         ENTRY_OVERHEAD
             + match self {
-                Self::Line(say) => size_of_val(&say.heads[..]) + say.body.len(),
+                Self::Record(record) => size_of_val(&record.heads[..]) + record.body.len(),
                 Self::Config(config) => config.voters.len() * size_of::<P>(),
                 Self::Note { body, .. } => body.len(),
                 Self::Skip { .. } => 0,
@@ -96,13 +96,13 @@ impl<P> Entry<P> {
 }
 
 impl<P: Peer> Entry<P> {
-    /// Returns the regime that begins with this entry at `index`, if any. The first configuration of a log founds a
-    /// regime, and a fork begins that of a takeover.
-    pub(crate) fn begins(&self, index: u64) -> Option<Regime<P>> {
+    /// Returns the history that begins with this entry at `index`, if any. The first configuration of a log founds a
+    /// history, and a fork begins that of a takeover.
+    pub(crate) fn begins(&self, index: u64) -> Option<HistoryId<P>> {
         let config = self.config()?;
         match config.fork {
-            Some(fork) => Some(fork.regime),
-            None => (index == 1).then(|| Regime::founded(config.tie_breaker)),
+            Some(fork) => Some(fork.history_id),
+            None => (index == 1).then(|| HistoryId::founded(config.tie_breaker)),
         }
     }
 
@@ -118,7 +118,7 @@ impl<P: Peer> Entry<P> {
     /// length precedes each field of variable size.
     fn feed(&self, out: &mut Vec<u8>) {
         match self {
-            Self::Line(say) => feed_line(&BorrowedLine::from(say), out),
+            Self::Record(record) => feed_record(&BorrowedRecord::from(record), out),
             Self::Config(config) => {
                 out.push(1);
                 out.extend_from_slice(&(config.voters.len() as u64).to_be_bytes());
@@ -126,8 +126,8 @@ impl<P: Peer> Entry<P> {
                 out.extend_from_slice(&peer_bytes(config.tie_breaker));
                 out.push(config.fork.is_some().into());
                 if let Some(fork) = config.fork {
-                    out.extend_from_slice(&fork.regime.number.to_be_bytes());
-                    out.extend_from_slice(&peer_bytes(fork.regime.by.0));
+                    out.extend_from_slice(&fork.history_id.number.to_be_bytes());
+                    out.extend_from_slice(&peer_bytes(fork.history_id.by.0));
                     out.extend_from_slice(&fork.index.to_be_bytes());
                     out.extend_from_slice(fork.hash.bytes());
                 }

@@ -10,7 +10,7 @@ use bytes::Bytes;
 use crate::log::effects::Effects;
 use crate::log::replica::Replica;
 use crate::log::{Config, Durable, Entries, Entry, Piece};
-use crate::{Ballot, Regime};
+use crate::{Ballot, HistoryId};
 
 /// Returns one entry for each letter. `C` is a configuration of three voters.
 pub(super) fn entries(letters: &str) -> Entries<u8> {
@@ -22,7 +22,7 @@ pub(super) fn entries(letters: &str) -> Entries<u8> {
 }
 
 pub(super) fn ballot(round: u64) -> Option<Ballot<u8>> {
-    (round > 0).then_some(Ballot { regime: Regime::founded(0), round, peer: 0 })
+    (round > 0).then_some(Ballot { history_id: HistoryId::founded(0), round, peer: 0 })
 }
 
 /// Returns a replica that has accepted a log in a round, and then learnt a prefix.

@@ -32,14 +32,14 @@ pub const MAX_STATE_BYTES: usize = 640 * 1024;
 /// The weight of an entry besides its content.
 pub(crate) const ENTRY_OVERHEAD: usize = 64;
 
-/// A bound on indexes, rounds and regime numbers: no group lives to reach it, and it is far below `u64::MAX`.
+/// A bound on indexes, rounds and history numbers: no group lives to reach it, and it is far below `u64::MAX`.
 pub(crate) const MAX_NUMBER: u64 = 1 << 56;
 
 /// The rounds that a ballot skips while a voter is in doubt. That is far more attempts to lead than can have gone unseen by
 /// all the voters that remember.
 pub(crate) const FORGOTTEN_ROUNDS: u64 = 1 << 16;
 
-/// The most undecided configurations that a member reports in its standing.
+/// The most undecided configurations that a member reports in its log status.
 pub(crate) const MAX_PROPOSED: usize = 8;
 
 /// The time from the end of a voter's process to the removal of the voter. A quick restart takes less.
@@ -95,7 +95,7 @@ pub struct LogConfig {
     pub has_store: bool,
     /// True if the application folds state of its own from the decided entries. The log then asks for it when a
     /// snapshot is due ([`LogEvent::SnapshotDue`](crate::LogEvent::SnapshotDue)). A new leader's application puts its
-    /// notes before the first lines ([`HistoryEvent::Leads`](crate::HistoryEvent::Leads)).
+    /// notes before the first records ([`HistoryEvent::Leads`](crate::HistoryEvent::Leads)).
     pub has_state: bool,
 }
 

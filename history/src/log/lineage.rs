@@ -3,18 +3,18 @@
 use serde::{Deserialize, Serialize};
 
 use super::entry::Peer;
-use crate::Regime;
+use crate::HistoryId;
 
-/// The most regimes that a lineage names. Beyond the bound, the lineage drops the oldest regime but the first. Two
+/// The most histories that a lineage names. Beyond the bound, the lineage drops the oldest history but the first. Two
 /// logs then seem to part earlier than they do.
-const MAX_REGIMES: usize = 64;
+const MAX_HISTORIES: usize = 64;
 
-/// The regimes of a log, each with the index where it began: a foundation, then one takeover after the other.
+/// The histories of a log, each with the index where it began: a foundation, then one takeover after the other.
 ///
-/// Two logs agree at every index where both are of one regime. So two lineages show where two logs part: one log begins
-/// a regime there and the other does not.
+/// Two logs agree at every index where both are of one history. So two lineages show where two logs part: one log
+/// begins a history there and the other does not.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Lineage<P>(Vec<(u64, Regime<P>)>);
+pub struct Lineage<P>(Vec<(u64, HistoryId<P>)>);
 
 impl<P> Default for Lineage<P> {
     fn default() -> Self {
@@ -23,24 +23,24 @@ impl<P> Default for Lineage<P> {
 }
 
 impl<P: Peer> Lineage<P> {
-    /// Returns a lineage that knows only the regime at this index.
-    pub fn known_from(place: u64, regime: Regime<P>) -> Self {
-        Self(vec![(place, regime)])
+    /// Returns a lineage that knows only the history at this index.
+    pub fn known_from(place: u64, history_id: HistoryId<P>) -> Self {
+        Self(vec![(place, history_id)])
     }
 
-    /// Returns the regime at the end of the log, or `None` if the log has not begun.
-    pub fn regime(&self) -> Option<Regime<P>> {
-        self.0.last().map(|(_, regime)| *regime)
+    /// Returns the history at the end of the log, or `None` if the log has not begun.
+    pub fn history_id(&self) -> Option<HistoryId<P>> {
+        self.0.last().map(|(_, history_id)| *history_id)
     }
 
     /// Returns the peer that began the first history, or `None` if the log has not begun. Takeovers do not change it.
     pub fn founder(&self) -> Option<P> {
-        self.0.first().map(|(_, regime)| regime.by.0)
+        self.0.first().map(|(_, history_id)| history_id.by.0)
     }
 
-    /// Returns the regime at an index, if it is known.
-    pub fn at(&self, place: u64) -> Option<Regime<P>> {
-        self.0.iter().rev().find(|(from, _)| *from <= place).map(|(_, regime)| *regime)
+    /// Returns the history at an index, if it is known.
+    pub fn at(&self, place: u64) -> Option<HistoryId<P>> {
+        self.0.iter().rev().find(|(from, _)| *from <= place).map(|(_, history_id)| *history_id)
     }
 
     /// Returns true if logs of both lineages are the same up to this index, as far as they reach.
@@ -49,9 +49,9 @@ impl<P: Peer> Lineage<P> {
     }
 
     /// Returns the index up to which logs of both lineages are the same, as far as they reach. Returns `u64::MAX` for
-    /// two logs of one regime: the longer one continues the other.
+    /// two logs of one history: the longer one continues the other.
     pub fn shared(&self, other: &Self) -> u64 {
-        if self.regime() == other.regime() {
+        if self.history_id() == other.history_id() {
             return u64::MAX;
         }
         let same = self.0.iter().zip(&other.0).take_while(|(mine, theirs)| mine == theirs).count();
@@ -59,11 +59,11 @@ impl<P: Peer> Lineage<P> {
         if same == 0 { 0 } else { next.map(|(from, _)| from.saturating_sub(1)).min().unwrap_or(u64::MAX) }
     }
 
-    /// Returns the lineage of a log that continues with these regimes, each at its index.
+    /// Returns the lineage of a log that continues with these histories, each at its index.
     #[must_use]
-    pub fn then(&self, later: &[(u64, Regime<P>)]) -> Self {
+    pub fn then(&self, later: &[(u64, HistoryId<P>)]) -> Self {
         let mut lineage = self.clone();
-        later.iter().for_each(|(index, regime)| lineage.push(*index, *regime));
+        later.iter().for_each(|(index, history_id)| lineage.push(*index, *history_id));
         lineage
     }
 
@@ -73,27 +73,27 @@ impl<P: Peer> Lineage<P> {
     }
 
     /// Returns true if a takeover in this lineage has given that history up.
-    pub(crate) fn has_left(&self, history: Regime<P>) -> bool {
-        self.0.iter().rev().skip(1).any(|(_, regime)| *regime == history)
+    pub(crate) fn has_left(&self, history: HistoryId<P>) -> bool {
+        self.0.iter().rev().skip(1).any(|(_, history_id)| *history_id == history)
     }
 
-    /// Adds a regime that begins at this index.
-    pub(crate) fn push(&mut self, index: u64, regime: Regime<P>) {
-        if self.0.len() == MAX_REGIMES {
+    /// Adds a history that begins at this index.
+    pub(crate) fn push(&mut self, index: u64, history_id: HistoryId<P>) {
+        if self.0.len() == MAX_HISTORIES {
             self.0.remove(1);
         }
-        self.0.push((index, regime));
+        self.0.push((index, history_id));
     }
 
-    /// Removes the regimes that begin after the first `len` indexes.
+    /// Removes the histories that begin after the first `len` indexes.
     pub(crate) fn cut(&mut self, len: u64) {
         self.0.retain(|(from, _)| *from <= len);
     }
 
     /// Returns true if an honest log could have this lineage.
     pub(crate) fn is_sound(&self) -> bool {
-        let is_index = |(index, _): &(u64, Regime<P>)| (1..super::limits::MAX_NUMBER).contains(index);
-        self.0.len() <= MAX_REGIMES && self.0.is_sorted_by(|a, b| a.0 < b.0) && self.0.iter().all(is_index)
+        let is_index = |(index, _): &(u64, HistoryId<P>)| (1..super::limits::MAX_NUMBER).contains(index);
+        self.0.len() <= MAX_HISTORIES && self.0.is_sorted_by(|a, b| a.0 < b.0) && self.0.iter().all(is_index)
     }
 }
 
@@ -101,9 +101,9 @@ impl<P: Peer> Lineage<P> {
 mod tests {
     use super::*;
 
-    fn of(regimes: &[(u64, u64, u8)]) -> Lineage<u8> {
-        let regime = |number, by| Regime { number, by: std::cmp::Reverse(by) };
-        Lineage(regimes.iter().map(|(index, number, by)| (*index, regime(*number, *by))).collect())
+    fn of(histories: &[(u64, u64, u8)]) -> Lineage<u8> {
+        let history_id = |number, by| HistoryId { number, by: std::cmp::Reverse(by) };
+        Lineage(histories.iter().map(|(index, number, by)| (*index, history_id(*number, *by))).collect())
     }
 
     #[test]
@@ -131,26 +131,26 @@ mod tests {
     fn logs_of_one_lineage_are_one_log() {
         let lineage = of(&[(1, 0, 1), (9, 1, 2)]);
         assert_eq!(lineage.shared(&lineage), u64::MAX);
-        assert_eq!((lineage.at(8), lineage.at(9)), (of(&[(1, 0, 1)]).regime(), lineage.regime()));
+        assert_eq!((lineage.at(8), lineage.at(9)), (of(&[(1, 0, 1)]).history_id(), lineage.history_id()));
     }
 
     #[test]
-    fn what_is_cut_off_leaves_its_regime() {
+    fn what_is_cut_off_leaves_its_history() {
         let mut lineage = of(&[(1, 0, 1), (9, 1, 2)]);
         lineage.cut(8);
         assert_eq!(lineage, of(&[(1, 0, 1)]));
         lineage.cut(0);
-        assert_eq!(lineage.regime(), None);
+        assert_eq!(lineage.history_id(), None);
     }
 
     #[test]
     fn more_takeovers_than_are_kept_only_bring_the_parting_nearer() {
         let mut lineage = of(&[(1, 0, 1)]);
         for n in 1..=100 {
-            lineage.push(10 * n, Regime { number: n, by: std::cmp::Reverse(1) });
+            lineage.push(10 * n, HistoryId { number: n, by: std::cmp::Reverse(1) });
         }
         assert!(lineage.is_sound());
-        assert_eq!(lineage.regime().map(|regime| regime.number), Some(100));
+        assert_eq!(lineage.history_id().map(|history_id| history_id.number), Some(100));
         assert!(lineage.is_kin_of(&of(&[(1, 0, 1)])));
     }
 }

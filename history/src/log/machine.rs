@@ -25,7 +25,7 @@ use super::{
 use crate::{Batch, Eraser, Index, Session, Snapshot};
 
 impl<P: Peer> Log<P> {
-    /// Returns the log of a newcomer: empty, and of no regime until a peer sends entries.
+    /// Returns the log of a newcomer: empty, and of no history until a peer sends entries.
     pub fn new(me: P, config: LogConfig, now: Instant) -> Self {
         Self::restore(me, config, Durable::default(), now)
     }
@@ -48,7 +48,7 @@ impl<P: Peer> Log<P> {
         peers.is_state_durable = config.has_store;
         Self {
             config,
-            clock: Clock { now, heartbeat: config.heartbeat, patience: 4 * config.heartbeat },
+            clock: Clock { now, heartbeat: config.heartbeat, timeout: 4 * config.heartbeat },
             replica,
             peers,
             lead: Lead::new(),
@@ -169,8 +169,8 @@ impl<P: Peer> Log<P> {
     }
 
     /// Compares the decided entries here with a peer's. The caller does this now and then, with a reachable peer chosen
-    /// at random. While a leader has a quorum, its heartbeats do more than this. A peer that has not sent its standing
-    /// is asked too, since that message may be lost.
+    /// at random. While a leader has a quorum, its heartbeats do more than this. A peer that has not sent its log
+    /// status is asked too, since that message may be lost.
     pub fn compare(&mut self, peer: P, now: Instant) {
         self.step(now, |log| {
             let members = log.peers.members();
@@ -263,7 +263,7 @@ impl<P: Peer> Log<P> {
 
     /// Sets how much longer than usual an answer may take, because links are slow.
     pub fn set_slack(&mut self, slack: Duration) {
-        self.clock.patience = 4 * self.clock.heartbeat + slack;
+        self.clock.timeout = 4 * self.clock.heartbeat + slack;
     }
 
     /// Notes whether this log is far behind its leader's. It then fetches without a break, from the fastest peer.
@@ -299,14 +299,14 @@ impl<P: Peer> Log<P> {
         self.step(now, |_| {});
     }
 
-    /// Appends lines to the log. Returns true if this peer leads, has room, and the lines are the next of their
+    /// Appends records to the log. Returns true if this peer leads, has room, and the records are the next of their
     /// session. Otherwise nothing changes.
-    pub fn propose(&mut self, lines: Batch) -> bool {
-        self.proposer().propose(Piece::Lines(lines))
+    pub fn propose(&mut self, records: Batch) -> bool {
+        self.proposer().propose(Piece::Records(records))
     }
 
-    /// Appends an [`Entry::Skip`]: nobody has the lines of `session` below `next`. Returns true if this peer leads, has
-    /// room, and the log still waits for such lines.
+    /// Appends an [`Entry::Skip`]: nobody has the records of `session` below `next`. Returns true if this peer leads,
+    /// has room, and the log still waits for such records.
     pub fn skip(&mut self, session: Session, next: u64) -> bool {
         self.proposer().propose(Entry::Skip { session, next }.into())
     }
@@ -324,7 +324,7 @@ impl<P: Peer> Log<P> {
     }
 
     /// Begins a takeover: a person has said that the [missing voters](Self::missing_voters), exactly `lost`, are dead.
-    /// The reachable members go on without them, in a new regime.
+    /// The reachable members go on without them, in a new history.
     ///
     /// # Errors
     ///

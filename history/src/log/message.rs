@@ -9,11 +9,11 @@ use super::entry::{Config, Peer, RunningHash};
 use super::limits::{MAX_MESSAGE_ENTRIES, MAX_NUMBER, MAX_PROPOSED};
 use super::lineage::Lineage;
 use crate::log::dedup::SessionRow;
-use crate::{Ballot, Regime};
+use crate::{Ballot, HistoryId};
 
 /// A message from one log to another. Lengths and indexes count entries from the start of the log.
 ///
-/// A regime in a message names the history of the sender's log; a ballot does not.
+/// A history in a message names the history of the sender's log; a ballot does not.
 ///
 /// ```text
 /// leader    ── Prepare ─────────────▶ voters of every live configuration, each heartbeat until answered
@@ -90,28 +90,28 @@ pub enum LogMessage<P> {
     /// A refusal of a `Prepare`: the receiver lacks decided entries and has to fetch them from the sender first.
     Stale {
         /// The history of the sender's decided entries.
-        chain: Regime<P>,
+        decided_history: HistoryId<P>,
         /// The number of entries that the sender knows to be decided.
         decided: u64,
     },
     /// A request for the decided entries after `from`.
     Fetch {
         /// The history of those entries.
-        regime: Regime<P>,
+        history_id: HistoryId<P>,
         /// The index after which the wanted entries begin.
         from: u64,
         /// The running hash of the sender's log at that index.
         hash: RunningHash,
     },
     /// A piece of the decided entries.
-    Learn(Lesson<P>),
+    Learn(CatchUpBatch<P>),
     /// A piece of a snapshot, for entries that the sender no longer has.
     Snapshot(SnapshotPiece<P>),
-    /// The sender's standing. The receiver compares it with its own, and fetches if it has less of the same history.
+    /// The sender's log status. The receiver compares it with its own, and fetches if it has less of the same history.
     Status {
-        /// The standing of the sender.
-        standing: Standing<P>,
-        /// True if the receiver is to answer with its own standing.
+        /// The log status of the sender.
+        log_status: LogStatus<P>,
+        /// True if the receiver is to answer with its own log status.
         reply: bool,
     },
     /// A voter's wish to leave.
@@ -125,11 +125,11 @@ pub struct Prepare<P> {
     pub ballot: Ballot<P>,
     /// True if a person has said that the unreachable voters are dead. Then peers that do not follow the sender
     /// promise too.
-    pub person: bool,
+    pub is_takeover: bool,
     /// The history of the sender's decided entries.
-    pub chain: Option<Regime<P>>,
+    pub decided_history: Option<HistoryId<P>>,
     /// The history of the sender's accepted log.
-    pub regime: Option<Regime<P>>,
+    pub history_id: Option<HistoryId<P>>,
     /// The index of the last configuration that the sender knows to be decided.
     pub config_index: u64,
     /// The number of entries that the sender knows to be decided.
@@ -146,13 +146,13 @@ pub struct Promise<P> {
     /// The promised ballot.
     pub ballot: Ballot<P>,
     /// The history of the sender's decided entries.
-    pub chain: Option<Regime<P>>,
+    pub decided_history: Option<HistoryId<P>>,
     /// The history of the sender's accepted log.
-    pub regime: Option<Regime<P>>,
+    pub history_id: Option<HistoryId<P>>,
     /// True if the sender withholds its log, because the leader's log is of another history.
     pub withheld: bool,
     /// The greatest ballot under which the sender may have acknowledged entries of a history that it left.
-    pub left: Option<Ballot<P>>,
+    pub abandoned: Option<Ballot<P>>,
     /// The ballot under which the sender accepted its log.
     pub accepted: Option<Ballot<P>>,
     /// The number of entries that the sender knows to be decided.
@@ -171,7 +171,7 @@ pub struct SyncPiece<P> {
     /// The leader's ballot.
     pub ballot: Ballot<P>,
     /// The history of the leader's decided entries.
-    pub regime: Option<Regime<P>>,
+    pub history_id: Option<HistoryId<P>>,
     /// The ballot that vouches for `start`: any log accepted under it agrees with the leader's up to there.
     pub prior: Option<Ballot<P>>,
     /// The index after which the receiver replaces its log.
@@ -192,7 +192,7 @@ pub struct Beat<P> {
     /// The leader's ballot.
     pub ballot: Ballot<P>,
     /// The history of the leader's decided entries.
-    pub regime: Option<Regime<P>>,
+    pub history_id: Option<HistoryId<P>>,
     /// The length of the leader's log.
     pub len: u64,
     /// The number of decided entries.
@@ -206,9 +206,9 @@ pub struct Beat<P> {
 
 /// The content of [`LogMessage::Learn`].
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Lesson<P> {
+pub struct CatchUpBatch<P> {
     /// The history of the sender's decided entries.
-    pub regime: Regime<P>,
+    pub history_id: HistoryId<P>,
     /// The index after which `entries` begin.
     pub from: u64,
     /// The running hash at `from`, if the sender still has it.
@@ -219,9 +219,9 @@ pub struct Lesson<P> {
     pub decided: u64,
 }
 
-/// The standing of a log: its history, its decided length and its voters.
+/// The log status of a log: its history, its decided length and its voters.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Standing<P> {
+pub struct LogStatus<P> {
     /// The history of the log, and the histories that led to it. Empty while the log knows of none.
     pub lineage: Lineage<P>,
     /// The number of decided entries.
@@ -233,7 +233,7 @@ pub struct Standing<P> {
     /// The ballot under which the member accepted its log, if that log is of this history.
     pub accepted: Option<Ballot<P>>,
     /// The greatest ballot under which the member may have acknowledged entries that it gave up since.
-    pub left: Option<Ballot<P>>,
+    pub abandoned: Option<Ballot<P>>,
     /// The configurations that the member accepted and does not know to be decided, each with its index. Their voters
     /// must agree too.
     pub proposed: Vec<(u64, Config<P>)>,
@@ -265,7 +265,7 @@ pub struct Snapshot<P> {
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct SnapshotPiece<P> {
     /// The history of the sender's log, which may have begun after the snapshot.
-    pub regime: Regime<P>,
+    pub history_id: HistoryId<P>,
     /// The index of the last entry that the snapshot covers.
     pub index: u64,
     /// The running hash at that index.
@@ -305,17 +305,17 @@ impl<P: Peer> Promise<P> {
     }
 }
 
-impl<P: Peer> Standing<P> {
+impl<P: Peer> LogStatus<P> {
     /// Returns the history of the log.
-    pub fn regime(&self) -> Option<Regime<P>> {
-        self.lineage.regime()
+    pub fn history_id(&self) -> Option<HistoryId<P>> {
+        self.lineage.history_id()
     }
 
     /// Returns true if the member's promise counts for this history. `greatest` is the greatest ballot under which a
     /// reachable peer accepted entries of it. A member does not count if it may have acknowledged later entries and
     /// given them up.
     pub(crate) fn counts(&self, greatest: Option<Ballot<P>>) -> bool {
-        self.accepted.is_some() || self.left.is_none() || self.left < greatest
+        self.accepted.is_some() || self.abandoned.is_none() || self.abandoned < greatest
     }
 
     /// Returns the key for the comparison of accepted logs. A leader goes on with the greatest log.
@@ -324,11 +324,11 @@ impl<P: Peer> Standing<P> {
     }
 
     fn is_sound(&self) -> bool {
-        let plausible = |ballot: &Ballot<P>| ballot.round < MAX_NUMBER && ballot.regime.number < MAX_NUMBER;
+        let plausible = |ballot: &Ballot<P>| ballot.round < MAX_NUMBER && ballot.history_id.number < MAX_NUMBER;
         self.lineage.is_sound()
             && self.config.iter().chain(self.proposed.iter().map(|(_, config)| config)).all(Config::is_sound)
             && self.proposed.len() <= MAX_PROPOSED
-            && self.seen.iter().chain(&self.accepted).chain(&self.left).all(plausible)
+            && self.seen.iter().chain(&self.accepted).chain(&self.abandoned).all(plausible)
     }
 }
 
@@ -362,9 +362,10 @@ impl<P: Peer> LogMessage<P> {
             Self::Prepare(Prepare { ballot, config_index, decided, len, .. }) => {
                 (fit(&[ballot.round, *config_index, *decided, *len]), 0)
             }
-            Self::Promise(Promise { ballot, decided, len, from, entries, left, .. }) => {
-                (fit(&[ballot.round, *decided, *len, *from, left.map_or(0, |left| left.round)]), entries.len())
-            }
+            Self::Promise(Promise { ballot, decided, len, from, entries, abandoned, .. }) => (
+                fit(&[ballot.round, *decided, *len, *from, abandoned.map_or(0, |abandoned| abandoned.round)]),
+                entries.len(),
+            ),
             Self::More { ballot, from } => (fit(&[ballot.round, *from]), 0),
             Self::Sync(SyncPiece { ballot, start, from, entries, len, .. }) => {
                 (fit(&[ballot.round, *start, *from, *len]), entries.len())
@@ -375,18 +376,18 @@ impl<P: Peer> LogMessage<P> {
             Self::Accepted { ballot, len } => (fit(&[ballot.round, *len]), 0),
             Self::Beat(Beat { ballot, len, decided, .. }) => (fit(&[ballot.round, *len, *decided]), 0),
             Self::Ask { ballot, len, decided, .. } => (fit(&[ballot.round, *len, *decided]), 0),
-            Self::Nack { promised } => (fit(&[promised.round, promised.regime.number]), 0),
-            Self::Stale { chain, decided } => (fit(&[chain.number, *decided]), 0),
-            Self::Fetch { regime, from, .. } => (fit(&[regime.number, *from]), 0),
-            Self::Learn(Lesson { regime, from, entries, decided, .. }) => {
-                (fit(&[regime.number, *from, *decided]), entries.len())
+            Self::Nack { promised } => (fit(&[promised.round, promised.history_id.number]), 0),
+            Self::Stale { decided_history, decided } => (fit(&[decided_history.number, *decided]), 0),
+            Self::Fetch { history_id, from, .. } => (fit(&[history_id.number, *from]), 0),
+            Self::Learn(CatchUpBatch { history_id, from, entries, decided, .. }) => {
+                (fit(&[history_id.number, *from, *decided]), entries.len())
             }
             Self::Snapshot(piece) if !piece.lineage.is_sound() => return false,
             Self::Snapshot(piece) => {
                 (fit(&[piece.index, piece.at, piece.of]), piece.rows.len().min(MAX_MESSAGE_ENTRIES) as u64)
             }
-            Self::Status { standing, .. } if !standing.is_sound() => return false,
-            Self::Status { standing, .. } => (fit(&[standing.decided]), 0),
+            Self::Status { log_status, .. } if !log_status.is_sound() => return false,
+            Self::Status { log_status, .. } => (fit(&[log_status.decided]), 0),
             Self::Leaving => (true, 0),
         };
         // Invariant 3: only the peer that a ballot names may lead under it.

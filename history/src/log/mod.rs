@@ -125,7 +125,7 @@ pub use limits::{
     LEAVE_TIMEOUT, LogConfig, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MAX_STATE_BYTES, MAX_VOTERS, SEAT_TIMEOUT,
 };
 pub use lineage::Lineage;
-pub use message::{Beat, Lesson, LogMessage, Prepare, Promise, Snapshot, SnapshotPiece, Standing, SyncPiece};
+pub use message::{Beat, CatchUpBatch, LogMessage, LogStatus, Prepare, Promise, Snapshot, SnapshotPiece, SyncPiece};
 pub use outage::Split;
 pub use output::{Alarm, LogEvent, LogTransmit, Read};
 pub use peers::disks::DiskState;

@@ -20,8 +20,8 @@ impl<P: Peer> Log<P> {
     pub fn split(&self) -> Option<Split<P>> {
         let mut histories = vec![(self.me(), self.replica.history())];
         for peer in self.reachable() {
-            if let Some(standing) = self.standing_of(peer) {
-                histories.push((peer, standing.regime()));
+            if let Some(log_status) = self.log_status_of(peer) {
+                histories.push((peer, log_status.history_id()));
             }
         }
         let successor_of = |history| self.peers.successor(history, &self.replica);
@@ -41,22 +41,23 @@ impl<P: Peer> Log<P> {
     /// Returns the Unix time of the last takeover or restore, by the clock of its leader.
     pub fn last_takeover_time(&self) -> Option<Duration> {
         // The id of the history still has the stamp from before its takeover. The ballots after it have a new one.
-        let is_taken_over = self.regime()?.unstamped().number > 0;
-        if is_taken_over { Some(self.seen()?.regime.stamp_time()) } else { None }
+        let is_taken_over = self.history_id()?.unstamped().number > 0;
+        if is_taken_over { Some(self.seen()?.history_id.stamp_time()) } else { None }
     }
 
     /// Returns a Unix time in milliseconds by which every message, key and run up to an index had been written, if one is
     /// known. It is only an upper bound, and may be in the future.
     pub fn last_write_millis(&self, through: u64) -> Option<u64> {
-        // The table of sessions reaches back beyond the entries in memory, but has only the last line of each session.
+        // The table of sessions reaches back beyond the entries in memory, but has only the last record of each
+        // session.
         let mut latest = 0;
         for session in self.applied().rows() {
             if session.last <= through {
                 latest = latest.max(session.lamport);
             }
         }
-        if let Some((_, lines)) = self.lines().rfind(|(index, _)| index.number() <= through) {
-            latest = latest.max(lines.lamports().0);
+        if let Some((_, records)) = self.records().rfind(|(index, _)| index.number() <= through) {
+            latest = latest.max(records.lamports().0);
         }
         written_by_millis(latest)
     }

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use super::entry::Entry;
 use super::message::LogMessage;
 use super::piece::Piece;
-use crate::{Ballot, Batch, Index, Regime};
+use crate::{Ballot, Batch, HistoryId, Index};
 
 /// A message to send, encoded once for all its receivers.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -28,7 +28,7 @@ pub enum LogEvent<P> {
         index: Index,
         /// The entries.
         piece: Piece<P>,
-        /// True if the entries count. False for lines that were applied before, or whose session has expired.
+        /// True if the entries count. False for records that were applied before, or whose session has expired.
         applies: bool,
     },
     /// An entry that lost its index, because this member gave up its history for another. The last entry comes first.
@@ -38,7 +38,7 @@ pub enum LogEvent<P> {
         /// The entry.
         entry: Arc<Entry<P>>,
     },
-    /// Lines that this member accepted and that its log lost to another leader's log or another history. The
+    /// Records that this member accepted and that its log lost to another leader's log or another history. The
     /// application should offer them again: this member may be the last to have them.
     Dropped(Vec<Batch>),
     /// A jump of the log to a snapshot. The log does not deliver the entries up to this index.
@@ -57,7 +57,7 @@ pub enum LogEvent<P> {
     },
     /// A change of the quorum, or of the missing voters while there is none.
     Quorum {
-        /// True if more than half of the voters are present, so that the group can confirm lines.
+        /// True if more than half of the voters are present, so that the group can confirm records.
         held: bool,
         /// The missing voters; empty while the quorum is held.
         missing: Vec<P>,
@@ -85,16 +85,16 @@ pub enum Alarm<P> {
         /// The number of entries decided here.
         decided: u64,
     },
-    /// A peer has decided another entry in the same regime.
+    /// A peer has decided another entry in the same history.
     Diverged {
         /// The peer.
         peer: P,
         /// An index at or after the first difference.
         index: u64,
     },
-    /// The log has a line that its author said otherwise, or not at all.
+    /// The log has a record that its author said otherwise, or not at all.
     Altered {
-        /// The index of the line.
+        /// The index of the record.
         index: u64,
     },
 }
@@ -107,7 +107,7 @@ pub struct Read<P> {
     /// The index after which the entries begin.
     pub from: u64,
     /// The history of the entries. The log discards the result if it has given up that history since.
-    pub regime: Regime<P>,
+    pub history_id: HistoryId<P>,
     /// The number of decided entries at the time of the request. Later entries in the store may never be decided.
     pub decided: u64,
 }

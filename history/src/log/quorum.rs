@@ -6,7 +6,7 @@ use super::limits::MAX_VOTERS;
 /// The kinds of quorum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum QuorumRule {
-    /// More than half of the voters, for a line or a note.
+    /// More than half of the voters, for a record or a note.
     Strict,
     /// Half of the voters with the tie-breaker, or more than half, for a configuration or a prepare. Any two such
     /// halves share the tie-breaker, and each shares a voter with any majority. So no quorum misses the decision of
@@ -69,7 +69,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_needs_more_than_half() {
+    fn a_record_needs_more_than_half() {
         assert!(!four().is_quorum(QuorumRule::Strict, |voter| voter == 3 || voter == 1));
         assert!(four().is_quorum(QuorumRule::Strict, |voter| voter != 3));
     }

@@ -17,8 +17,8 @@ use super::paxos::proposer::{Need, Proposer};
 use super::peers::LeaderView;
 use super::reconfiguration::departure::Situation;
 use super::replica::Phase;
-use super::{Beat, DiskState, Entry, Lesson, Log, LogEvent, LogMessage, Peer, SyncPiece};
-use crate::{Ballot, Regime};
+use super::{Beat, CatchUpBatch, DiskState, Entry, Log, LogEvent, LogMessage, Peer, SyncPiece};
+use crate::{Ballot, HistoryId};
 
 impl<P: Peer> Log<P> {
     pub(super) fn step(&mut self, now: Instant, input: impl FnOnce(&mut Self)) {
@@ -65,7 +65,7 @@ impl<P: Peer> Log<P> {
             }
             LogMessage::Prepare(theirs) => {
                 // In a takeover, any reachable peer gets an answer.
-                if self.peers.leader() == Some(peer) || theirs.person && self.peers.members().is_reachable(peer) {
+                if self.peers.leader() == Some(peer) || theirs.is_takeover && self.peers.members().is_reachable(peer) {
                     self.follower(peer).on_prepare(theirs);
                 } else {
                     dropped("Prepare", peer, "its sender is not the elected leader");
@@ -86,22 +86,22 @@ impl<P: Peer> Log<P> {
                 self.proposer().on_ask(peer, ballot, Reported { accepted, len, decided, hash: Some(hash) });
             }
             LogMessage::Nack { promised } => self.replica.see(Some(promised)),
-            LogMessage::Stale { chain, decided } => self.on_stale(peer, chain, decided),
+            LogMessage::Stale { decided_history, decided } => self.on_stale(peer, decided_history, decided),
             LogMessage::Fetch { from, .. }
                 if self.lead.leading().is_some_and(|leading| leading.is_syncing(peer, from, self.clock.now)) =>
             {
                 dropped("Fetch", peer, "a sync is bringing those entries");
             }
-            LogMessage::Fetch { regime, from, hash } => self.server().on_fetch(peer, regime, from, hash),
+            LogMessage::Fetch { history_id, from, hash } => self.server().on_fetch(peer, history_id, from, hash),
             LogMessage::Learn(batch) => self.on_learn(peer, batch),
             LogMessage::Snapshot(piece) => {
-                let history = piece.regime;
+                let history = piece.history_id;
                 if self.learner().on_snapshot(peer, piece) {
                     self.replica.remember_ballot(history, &mut self.effects);
                     self.lead.end();
                 }
             }
-            LogMessage::Status { standing, reply } => self.learner().on_status(peer, standing, reply),
+            LogMessage::Status { log_status, reply } => self.learner().on_status(peer, log_status, reply),
             LogMessage::Leaving => self.peers.leave(peer, &mut self.effects),
         }
     }
@@ -119,15 +119,15 @@ impl<P: Peer> Log<P> {
         let mandate = if self.peers.leader() == Some(from) { Mandate::Elected } else { Mandate::NotElected };
         if self.follower(from).on_beat(beat, mandate) == BeatOutcome::Heeded {
             if mandate == Mandate::Elected {
-                let Beat { ballot, regime, sure, .. } = *beat;
-                self.peers.note_view(LeaderView { ballot, regime, sure }, &mut self.effects);
+                let Beat { ballot, history_id, sure, .. } = *beat;
+                self.peers.note_view(LeaderView { ballot, history_id, sure }, &mut self.effects);
             }
             self.learner().on_beat(from, beat);
         }
     }
 
     /// Handles a voter's answer that this peer must catch up before it gets a promise.
-    fn on_stale(&mut self, from: P, history: Regime<P>, decided: u64) {
+    fn on_stale(&mut self, from: P, history: HistoryId<P>, decided: u64) {
         if let Some(preparing) = self.lead.preparing_mut() {
             preparing.note_withdrawn(from);
             if self.replica.decided() < decided && self.replica.is_of(Some(history)) {
@@ -136,8 +136,8 @@ impl<P: Peer> Log<P> {
         }
     }
 
-    fn on_learn(&mut self, from: P, batch: Lesson<P>) {
-        let history = batch.regime;
+    fn on_learn(&mut self, from: P, batch: CatchUpBatch<P>) {
+        let history = batch.history_id;
         let config_index = self.replica.prefix().config_index();
         let outcome = self.learner().on_learn(from, batch);
         if config_index != self.replica.prefix().config_index() {
@@ -291,7 +291,7 @@ mod tests {
     fn a_log_whose_promise_goes_back_neither_writes_nor_votes_again_but_can_leave() {
         let now = testkit::start();
         let vote = |log: &mut Log<u8>, round| {
-            let ballot = Ballot { regime: Regime::founded(1), round, peer: 2 };
+            let ballot = Ballot { history_id: HistoryId::founded(1), round, peer: 2 };
             log.step(now, |log| {
                 log.replica.promise(ballot, &mut log.effects);
                 log.effects.acknowledge(2, ballot, 1);

@@ -8,8 +8,8 @@ use super::limits::TAKEOVER_TIMEOUT;
 use super::paxos::leader::Leading;
 use super::quorum::QuorumRule;
 use super::reconfiguration::{fixed, pending};
-use super::{DiskState, Entries, Lineage, Log, Standing, within_message};
-use crate::{Applied, Ballot, Batch, Earliest as _, Index, Regime, Session, Verdict};
+use super::{DiskState, Entries, Lineage, Log, LogStatus, within_message};
+use crate::{Applied, Ballot, Batch, Earliest as _, HistoryId, Index, Session, Verdict};
 
 impl<P: Peer> Log<P> {
     /// Returns the member that this log belongs to.
@@ -38,7 +38,7 @@ impl<P: Peer> Log<P> {
     }
 
     /// Returns the state of this log, as it reports it to other peers.
-    pub fn standing(&self) -> Standing<P> {
+    pub fn log_status(&self) -> LogStatus<P> {
         self.replica.status()
     }
 
@@ -226,8 +226,8 @@ impl<P: Peer> Log<P> {
     }
 
     /// Returns the time that an answer may take.
-    pub(crate) fn patience(&self) -> Duration {
-        self.clock.patience
+    pub(crate) fn timeout(&self) -> Duration {
+        self.clock.timeout
     }
 
     /// Returns true while this log fetches the history of a sure leader, in order to give up its own.
@@ -241,12 +241,12 @@ impl<P: Peer> Log<P> {
     }
 
     /// Returns the history of the decided entries.
-    pub fn regime(&self) -> Option<Regime<P>> {
+    pub fn history_id(&self) -> Option<HistoryId<P>> {
         self.replica.decided_history()
     }
 
     /// Returns the history of the accepted log, or that of the decided entries if nothing else is accepted.
-    pub fn accepted_regime(&self) -> Option<Regime<P>> {
+    pub fn accepted_history(&self) -> Option<HistoryId<P>> {
         self.replica.accepted_history()
     }
 
@@ -256,7 +256,7 @@ impl<P: Peer> Log<P> {
     }
 
     /// Returns the greatest ballot under which this peer may have acknowledged entries that it gave up since.
-    pub fn left(&self) -> Option<Ballot<P>> {
+    pub fn abandoned(&self) -> Option<Ballot<P>> {
         self.replica.acceptor().abandoned()
     }
 
@@ -291,11 +291,11 @@ impl<P: Peer> Log<P> {
     }
 
     /// Returns the last status of a reachable peer.
-    pub fn standing_of(&self, peer: P) -> Option<&Standing<P>> {
+    pub fn log_status_of(&self, peer: P) -> Option<&LogStatus<P>> {
         self.peers.statuses().get(peer)
     }
 
-    /// Returns true if a peer may be of another history: it is, or it has not sent its standing yet.
+    /// Returns true if a peer may be of another history: it is, or it has not sent its log status yet.
     pub fn may_be_elsewhere(&self, peer: P) -> bool {
         self.peers.statuses().get(peer).is_none() || self.is_elsewhere(peer)
     }
@@ -305,19 +305,19 @@ impl<P: Peer> Log<P> {
         self.peers.statuses().any_elsewhere(self.replica.history())
     }
 
-    /// Returns true if the log still lacks earlier lines of the same session, even with all proposed entries.
-    pub(crate) fn is_early(&self, lines: &Batch) -> bool {
+    /// Returns true if the log still lacks earlier records of the same session, even with all proposed entries.
+    pub(crate) fn is_early(&self, records: &Batch) -> bool {
         let table = self.lead.proposed().unwrap_or(self.applied());
-        lines.lines().next().is_some_and(|say| table.verdict(&say) == Verdict::Early)
+        records.records().next().is_some_and(|record| table.verdict(&record) == Verdict::Early)
     }
 
-    /// Returns the decided lines in memory, in order. Each batch comes with the index of its first line.
-    pub fn lines(&self) -> impl DoubleEndedIterator<Item = (Index, &Batch)> {
-        self.replica.prefix().indexed().filter_map(|(index, piece)| Some((Index::new(index)?, piece.lines()?)))
+    /// Returns the decided records in memory, in order. Each batch comes with the index of its first record.
+    pub fn records(&self) -> impl DoubleEndedIterator<Item = (Index, &Batch)> {
+        self.replica.prefix().indexed().filter_map(|(index, piece)| Some((Index::new(index)?, piece.records()?)))
     }
 
-    /// Returns the lines that this peer accepted and does not know to be decided, in order.
-    pub fn undecided_lines(&self) -> impl Iterator<Item = &Batch> {
+    /// Returns the records that this peer accepted and does not know to be decided, in order.
+    pub fn undecided_records(&self) -> impl Iterator<Item = &Batch> {
         self.replica.acceptor().tail().batches()
     }
 
@@ -347,7 +347,7 @@ impl<P: Peer> Log<P> {
 
     /// Returns the number of times that this log jumped to a snapshot or began anew, without an event for every index
     /// between.
-    pub fn leaps(&self) -> u64 {
+    pub fn snapshot_installs(&self) -> u64 {
         self.replica.installs()
     }
 
@@ -356,12 +356,12 @@ impl<P: Peer> Log<P> {
         self.replica.prefix().applied()
     }
 
-    /// Returns the number of the line of `session` that a leader may propose next.
+    /// Returns the number of the record of `session` that a leader may propose next.
     pub fn next_proposed(&self, session: Session) -> u64 {
         self.lead.proposed().unwrap_or(self.applied()).next(session)
     }
 
-    /// Returns true if this peer leads and takes no more lines until some are decided.
+    /// Returns true if this peer leads and takes no more records until some are decided.
     pub fn is_full(&self) -> bool {
         self.established().is_some()
             && (!self.lead.has_room(&self.replica) || self.lead.resumes_takeover(&self.replica))

@@ -12,8 +12,8 @@ impl<P> Pool<P> {
         if !is_held {
             self.is_extended = true;
         } else if self.is_extended {
-            let (lines, bytes) = self.window();
-            self.is_extended = lines == 0 || bytes == 0;
+            let (records, bytes) = self.window();
+            self.is_extended = records == 0 || bytes == 0;
         }
     }
 
@@ -31,10 +31,10 @@ impl<P> Pool<P> {
     pub fn usage(&self) -> u8 {
         let limits = self.limits.of_author().extended();
         let own = self.streams.get(self.session);
-        let lines = percent(own.map_or(0, Stream::len), limits.session_lines);
+        let records = percent(own.map_or(0, Stream::len), limits.session_records);
         let bytes = percent(own.map_or(0, Stream::weight) as u64, limits.session_bytes as u64);
         let total = percent(self.streams.weight() as u64, limits.total_bytes as u64);
-        lines.max(bytes).max(total)
+        records.max(bytes).max(total)
     }
 
     /// Returns the number of another author's messages that the pool still takes, and their bytes.

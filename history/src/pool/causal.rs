@@ -1,4 +1,4 @@
-//! Sessions whose next line waits for a line that it follows.
+//! Sessions whose next record waits for a record that it follows.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
@@ -7,11 +7,12 @@ use uuid::Uuid;
 
 use crate::{MessageId, Session};
 
-/// The holds, at most one for each session. The session's first unshown line waits for the first of its missing heads.
+/// The holds, at most one for each session. The session's first unshown record waits for the first of its missing
+/// heads.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Causal {
     held: BTreeMap<Session, Hold>,
-    /// The same holds, by the line that the session waits for.
+    /// The same holds, by the record that the session waits for.
     waiting: BTreeSet<(MessageId, Session)>,
     /// The same holds, by the end of the wait.
     ending: BTreeSet<(Instant, Session)>,
@@ -40,7 +41,7 @@ impl Causal {
         }
     }
 
-    /// Releases one session that waited for a line of `delivered` numbered below `below`.
+    /// Releases one session that waited for a record of `delivered` numbered below `below`.
     pub(super) fn pop_woken(&mut self, delivered: Session, below: u64) -> Option<Session> {
         if self.waiting.is_empty() {
             return None;

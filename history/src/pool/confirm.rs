@@ -1,4 +1,4 @@
-//! The confirmation of lines, by which they leave the pool.
+//! The confirmation of records, by which they leave the pool.
 
 use std::collections::BTreeMap;
 use std::time::Instant;
@@ -8,52 +8,52 @@ use super::gaps::Lost;
 use super::message::{Message, Range, Want};
 use super::output::{To, Transmit};
 use super::stream::{Kept, Stream};
-use crate::{Batch, Eraser, Index, Say, Session, is_tombstone, is_withheld};
+use crate::{Batch, Eraser, Index, LogRecord, Session, is_tombstone, is_withheld};
 
 impl<P: Copy + Ord + std::fmt::Debug> Pool<P> {
-    /// Returns the number of kept lines.
+    /// Returns the number of kept records.
     pub fn len(&self) -> usize {
         self.streams.iter().map(|(_, stream)| stream.len()).sum::<u64>() as usize
     }
 
-    /// Returns true if the pool keeps no line.
+    /// Returns true if the pool keeps no record.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// Returns false if the author did not say the lines so. This peer knows that if it is the author, or if the pool
-    /// keeps another line with one of these ids.
-    pub(crate) fn agrees(&self, lines: &Batch) -> bool {
-        let session = lines.session();
-        let numbers = lines.numbers();
+    /// Returns false if the author did not say the records so. This peer knows that if it is the author, or if the pool
+    /// keeps another record with one of these ids.
+    pub(crate) fn agrees(&self, records: &Batch) -> bool {
+        let session = records.session();
+        let numbers = records.numbers();
         let is_said = session != self.session || numbers.end <= self.streams.next(session);
         let shown = numbers.start..numbers.end.min(self.streams.delivered(session));
         let kept = self.kept(session, shown);
         let is_same = |kept: Batch| {
-            let Some(lines) = lines.numbered(kept.numbers()) else { return true };
-            lines == kept || kept.bodies().any(is_withheld) || differ_only_by_erasure(&lines, &kept)
+            let Some(records) = records.numbered(kept.numbers()) else { return true };
+            records == kept || kept.bodies().any(is_withheld) || differ_only_by_erasure(&records, &kept)
         };
-        is_said && kept.chain(self.gaps.lines(session).cloned()).all(is_same)
+        is_said && kept.chain(self.gaps.records(session).cloned()).all(is_same)
     }
 
-    /// Returns true if lines that bypass the pool would have passed its checks.
-    pub(crate) fn is_plausible(&self, lines: &Batch) -> bool {
-        super::exchange::is_sound(lines, self.horizon()) && self.agrees(lines)
+    /// Returns true if records that bypass the pool would have passed its checks.
+    pub(crate) fn is_plausible(&self, records: &Batch) -> bool {
+        super::exchange::is_sound(records, self.horizon()) && self.agrees(records)
     }
 
-    /// Confirms lines. Shows those that the pool has not, and drops them with all earlier lines of their session.
+    /// Confirms records. Shows those that the pool has not, and drops them with all earlier records of their session.
     /// `last` is the place of the last one.
-    pub(crate) fn confirm(&mut self, lines: &Batch, last: Index, now: Instant) {
-        let session = lines.session();
-        let numbers = lines.numbers();
+    pub(crate) fn confirm(&mut self, records: &Batch, last: Index, now: Instant) {
+        let session = records.session();
+        let numbers = records.numbers();
         self.after = Some(last);
-        self.lamport = self.lamport.max(lines.lamports().1);
+        self.lamport = self.lamport.max(records.lamports().1);
         if self.streams.get(session).is_none() && !self.admit(session, Stream::starting_at(numbers.start, 0), now) {
             return;
         }
         let next = self.streams.next(session);
-        if let Some(lines) = lines.numbered(next..u64::MAX).filter(|lines| lines.numbers().start == next) {
-            self.streams.push(Kept { lines, came: now });
+        if let Some(records) = records.numbered(next..u64::MAX).filter(|records| records.numbers().start == next) {
+            self.streams.push(Kept { records, came: now });
         }
         self.fetches.advance(session, self.streams.next(session), now);
         self.missing.advance(session, self.streams.next(session), now);
@@ -61,7 +61,7 @@ impl<P: Copy + Ord + std::fmt::Debug> Pool<P> {
         self.leave_below(session, numbers.end, now);
     }
 
-    /// Confirms all lines of a session below `next`. The pool never shows those that it lacks. Returns the number of
+    /// Confirms all records of a session below `next`. The pool never shows those that it lacks. Returns the number of
     /// the first of these that it has not reported as lost, if it knew the session.
     pub(crate) fn confirmed_below(&mut self, session: Session, next: u64, lamport: u64, now: Instant) -> Option<u64> {
         self.pass_gap(session, next, now);
@@ -74,27 +74,32 @@ impl<P: Copy + Ord + std::fmt::Debug> Pool<P> {
         (known && from < next).then_some(from)
     }
 
-    /// Takes back lines that lost their places. The pool keeps them again if the next line is the oldest that it keeps.
-    pub(crate) fn take_back(&mut self, lines: Batch, now: Instant) {
-        self.touched.push(lines.session());
-        self.streams.put_back(Kept { lines, came: now });
+    /// Takes back records that lost their places. The pool keeps them again if the next record is the oldest that it
+    /// keeps.
+    pub(crate) fn take_back(&mut self, records: Batch, now: Instant) {
+        self.touched.push(records.session());
+        self.streams.put_back(Kept { records, came: now });
     }
 
-    /// Replaces each kept batch by others with the same numbers. Unsent lines are dropped, and peers pull them instead.
-    pub(crate) fn replace_lines(&mut self, replace: impl FnMut(&Batch) -> Vec<Batch>) {
-        self.streams.replace_lines(replace);
+    /// Replaces each kept batch by others with the same numbers. Unsent records are dropped, and peers pull them
+    /// instead.
+    pub(crate) fn replace_records(&mut self, replace: impl FnMut(&Batch) -> Vec<Batch>) {
+        self.streams.replace_records(replace);
         self.gaps.close_all();
-        self.transmits.retain(|transmit| !matches!(transmit.message, Message::Lines(_)));
+        self.transmits.retain(|transmit| !matches!(transmit.message, Message::Records(_)));
     }
 
-    /// Erases the lines that the pool keeps or has yet to send.
+    /// Erases the records that the pool keeps or has yet to send.
     pub(crate) fn erase(&mut self, eraser: &dyn Eraser) {
-        self.streams.replace_lines(|lines| lines.without_erased(eraser));
+        self.streams.replace_records(|records| records.without_erased(eraser));
         self.gaps.erase(eraser);
         for transmit in std::mem::take(&mut self.transmits) {
             match &transmit.message {
-                Message::Lines(lines) => {
-                    lines.without_erased(eraser).into_iter().for_each(|lines| self.send_lines(transmit.to, lines));
+                Message::Records(records) => {
+                    records
+                        .without_erased(eraser)
+                        .into_iter()
+                        .for_each(|records| self.send_records(transmit.to, records));
                 }
                 _ => self.transmits.push_back(transmit),
             }
@@ -106,12 +111,12 @@ impl<P: Copy + Ord + std::fmt::Debug> Pool<P> {
         self.fetches.forget_peer(peer);
     }
 
-    /// Sends the own unconfirmed lines to a peer, as if it had pulled them.
+    /// Sends the own unconfirmed records to a peer, as if it had pulled them.
     pub(crate) fn repeat_own(&mut self, peer: P) {
         self.answer(peer, &[Want { session: self.session, from: self.lowest(self.session) }]);
     }
 
-    /// Returns a session of which the pool has shown lines since the log last asked.
+    /// Returns a session of which the pool has shown records since the log last asked.
     pub(crate) fn pop_delivered(&mut self) -> Option<Session> {
         self.touched.pop()
     }
@@ -121,22 +126,22 @@ impl<P: Copy + Ord + std::fmt::Debug> Pool<P> {
         self.touched.clear();
     }
 
-    /// Returns the sessions with kept lines.
-    pub(crate) fn with_lines(&self) -> Vec<Session> {
+    /// Returns the sessions with kept records.
+    pub(crate) fn with_records(&self) -> Vec<Session> {
         self.streams.iter().filter(|(_, stream)| stream.len() > 0).map(|(session, _)| session).collect()
     }
 
-    /// Returns the kept lines of a session with these numbers, in their order.
+    /// Returns the kept records of a session with these numbers, in their order.
     pub(crate) fn kept(&self, session: Session, numbers: std::ops::Range<u64>) -> impl Iterator<Item = Batch> {
         self.streams.get(session).into_iter().flat_map(move |stream| stream.numbered(numbers.clone()))
     }
 
-    /// Returns the line of `session` with this number and those that came with it, if the pool keeps and has shown
+    /// Returns the record of `session` with this number and those that came with it, if the pool keeps and has shown
     /// them.
-    pub(crate) fn delivered_lines(&self, session: Session, number: u64) -> Option<Batch> {
+    pub(crate) fn delivered_records(&self, session: Session, number: u64) -> Option<Batch> {
         let stream = self.streams.get(session)?;
         if number < stream.lo() {
-            return self.gaps.line(session, number);
+            return self.gaps.record(session, number);
         }
         stream.numbered(number..stream.delivered()).next()
     }
@@ -153,7 +158,7 @@ impl<P: Copy + Ord + std::fmt::Debug> Pool<P> {
         below.filter(|(_, numbers)| !numbers.is_empty()).collect()
     }
 
-    /// Handles a message from a peer of another history. This peer's log does not bring the lines confirmed there.
+    /// Handles a message from a peer of another history. This peer's log does not bring the records confirmed there.
     pub(crate) fn handle_message_from_elsewhere(&mut self, from: P, message: Message, now: Instant) {
         self.from_elsewhere = true;
         self.handle_message(from, message, now);
@@ -165,11 +170,11 @@ impl<P: Copy + Ord + std::fmt::Debug> Pool<P> {
         self.streams.next(session)
     }
 
-    /// Gives up the missing lines before these, so that the pool takes these next.
-    pub(crate) fn skip_before(&mut self, lines: &Batch, now: Instant) {
-        self.fetches.forget(lines.session());
-        self.missing.forget(lines.session());
-        self.skip(lines.session(), lines.numbers().start, lines.lamports().0.saturating_sub(1), now);
+    /// Gives up the missing records before these, so that the pool takes these next.
+    pub(crate) fn skip_before(&mut self, records: &Batch, now: Instant) {
+        self.fetches.forget(records.session());
+        self.missing.forget(records.session());
+        self.skip(records.session(), records.numbers().start, records.lamports().0.saturating_sub(1), now);
     }
 
     /// Returns true if the table has this session.
@@ -189,7 +194,7 @@ impl<P: Copy + Ord + std::fmt::Debug> Pool<P> {
         }
     }
 
-    /// Returns true if this pool has passed over a number of a session, and does not keep its line.
+    /// Returns true if this pool has passed over a number of a session, and does not keep its record.
     pub(crate) fn has_passed(&self, session: Session, number: u64) -> bool {
         number < self.lowest(session)
     }
@@ -199,7 +204,7 @@ impl<P: Copy + Ord + std::fmt::Debug> Pool<P> {
         self.streams.get(session).map_or(0, Stream::lo)
     }
 
-    /// Asks every reachable peer for a line below the kept ones, which the log needs next.
+    /// Asks every reachable peer for a record below the kept ones, which the log needs next.
     pub(crate) fn want_below(&mut self, session: Session, from: u64, now: Instant) {
         if self.gaps.open(session, from, now) {
             let everybody: Vec<P> = self.reachable.iter().copied().collect();
@@ -207,31 +212,31 @@ impl<P: Copy + Ord + std::fmt::Debug> Pool<P> {
         }
     }
 
-    /// Returns a line below the kept ones that no reachable peer has.
+    /// Returns a record below the kept ones that no reachable peer has.
     pub(crate) fn lost(&self, now: Instant) -> Option<Lost> {
         let lost = self.gaps.lost(&self.reachable, now)?;
-        let kept = self.oldest(lost.session).map(|lines| lines.numbers().start);
+        let kept = self.oldest(lost.session).map(|records| records.numbers().start);
         Some(Lost { next: lost.next.into_iter().chain(kept).min(), ..lost })
     }
 
-    /// Ends the search for the lines of a session below `next`.
+    /// Ends the search for the records of a session below `next`.
     pub(crate) fn pass_gap(&mut self, session: Session, next: u64, now: Instant) {
         if !self.gaps.is_empty() {
             self.gaps.pass(session, next, self.lowest(session), now);
         }
     }
 
-    /// Ends the search for all lines of a session below the kept ones.
+    /// Ends the search for all records of a session below the kept ones.
     pub(crate) fn close_gap(&mut self, session: Session) {
         self.gaps.close(session);
     }
 
-    /// Ends the search for all lines below the kept ones.
+    /// Ends the search for all records below the kept ones.
     pub(crate) fn close_gaps(&mut self) {
         self.gaps.close_all();
     }
 
-    /// Returns the oldest kept lines of a session.
+    /// Returns the oldest kept records of a session.
     pub(crate) fn oldest(&self, session: Session) -> Option<&Batch> {
         self.streams.get(session)?.first()
     }
@@ -263,11 +268,11 @@ impl<P: Copy + Ord + std::fmt::Debug> Pool<P> {
     }
 }
 
-/// Returns true if two batches have the same lines, apart from the bodies of those that either has erased.
+/// Returns true if two batches have the same records, apart from the bodies of those that either has erased.
 fn differ_only_by_erasure(one: &Batch, other: &Batch) -> bool {
-    let is_same = |(one, other): (Say, Say)| {
+    let is_same = |(one, other): (LogRecord, LogRecord)| {
         let is_erased = is_tombstone(&one.body) || is_tombstone(&other.body);
-        if is_erased { Say { body: other.body.clone(), ..one } == other } else { one == other }
+        if is_erased { LogRecord { body: other.body.clone(), ..one } == other } else { one == other }
     };
-    one.count() == other.count() && one.lines().zip(other.lines()).all(is_same)
+    one.count() == other.count() && one.records().zip(other.records()).all(is_same)
 }

@@ -1,4 +1,4 @@
-//! The display and the removal of lines. Only `let_go` removes a line.
+//! The display and the removal of records. Only `let_go` removes a record.
 
 use std::time::Instant;
 
@@ -9,14 +9,14 @@ use super::{Pool, stream::Kept};
 use crate::Session;
 
 impl<P: Copy + Ord> Pool<P> {
-    /// Takes the next lines of a known session, and shows those that are ready.
+    /// Takes the next records of a known session, and shows those that are ready.
     pub(super) fn keep(&mut self, kept: Kept, now: Instant) {
-        let session = kept.lines.session();
+        let session = kept.records.session();
         self.streams.push(kept);
         self.settle(session, now);
     }
 
-    /// Shows all lines that are ready after a change in `session`, there and in the sessions that waited for it.
+    /// Shows all records that are ready after a change in `session`, there and in the sessions that waited for it.
     pub(super) fn settle(&mut self, session: Session, now: Instant) {
         let mut settled = session;
         let mut woken = Vec::new();
@@ -45,8 +45,8 @@ impl<P: Copy + Ord> Pool<P> {
         true
     }
 
-    /// Reports the numbers of `session` below `to` as lost, without a change to the kept lines. Other peers may lack
-    /// those, and no later line needs their place.
+    /// Reports the numbers of `session` below `to` as lost, without a change to the kept records. Other peers may lack
+    /// those, and no later record needs their place.
     pub(super) fn write_off(&mut self, session: Session, to: u64, now: Instant) {
         let from = self.streams.awaited(session);
         if from < to {
@@ -56,7 +56,8 @@ impl<P: Copy + Ord> Pool<P> {
         }
     }
 
-    /// Goes on with `session` at `to`, for the lines from there on. Its kept lines leave, because a range has no gaps.
+    /// Goes on with `session` at `to`, for the records from there on. Its kept records leave, because a range has no
+    /// gaps.
     pub(super) fn skip(&mut self, session: Session, to: u64, lamport: u64, now: Instant) {
         let from = self.streams.awaited(session);
         if to <= self.streams.next(session) {
@@ -85,14 +86,14 @@ impl<P: Copy + Ord> Pool<P> {
         }
     }
 
-    /// Shows the lines of `session` up to the first that has to wait.
+    /// Shows the records of `session` up to the first that has to wait.
     fn deliver_ready(&mut self, session: Session, now: Instant) {
         if self.causal.contains(session) {
             return;
         }
         while let Some(kept) = self.streams.get(session).and_then(Stream::undelivered) {
             let until = kept.came + MAX_HOLD;
-            let missing = kept.lines.heads().iter().find(|id| !self.streams.is_settled(**id));
+            let missing = kept.records.heads().iter().find(|id| !self.streams.is_settled(**id));
             match missing {
                 Some(head) if now < until => return self.causal.hold(session, *head, until),
                 _ => self.deliver(session),
@@ -100,18 +101,18 @@ impl<P: Copy + Ord> Pool<P> {
         }
     }
 
-    /// Shows the next lines of `session`, even if lines that they follow are missing.
+    /// Shows the next records of `session`, even if records that they follow are missing.
     fn deliver(&mut self, session: Session) {
         if self.touched.last() != Some(&session) {
             self.touched.push(session);
         }
-        if let Some(lines) = self.streams.deliver(session) {
-            self.frontier.deliver(&lines);
-            self.events.push_back(Event::Delivered(lines));
+        if let Some(records) = self.streams.deliver(session) {
+            self.frontier.deliver(&records);
+            self.events.push_back(Event::Delivered(records));
         }
     }
 
-    /// Drops the lines of `session` below a number. Shows them first if they were held: late is better than never.
+    /// Drops the records of `session` below a number. Shows them first if they were held: late is better than never.
     pub(super) fn let_go(&mut self, session: Session, number: u64) {
         let number = number.min(self.streams.next(session));
         while self.streams.delivered(session) < number {
@@ -121,7 +122,7 @@ impl<P: Copy + Ord> Pool<P> {
         self.streams.drop_below(session, number);
     }
 
-    /// Drops all lines of `session`.
+    /// Drops all records of `session`.
     fn clear(&mut self, session: Session, now: Instant) {
         self.counts.left += self.streams.get(session).map_or(0, Stream::len);
         self.let_go(session, u64::MAX);

@@ -1,4 +1,4 @@
-//! The exchange that makes pools equal: they take lines, pull missing ones and compare digests.
+//! The exchange that makes pools equal: they take records, pull missing ones and compare digests.
 
 use std::time::Instant;
 
@@ -13,43 +13,43 @@ use super::stream::{Kept, Stream};
 use crate::{Batch, Session};
 
 impl<P: Copy + Ord> Pool<P> {
-    /// Takes the lines that are the next of their session. If lines before them are missing, pulls those.
-    pub(super) fn handle_lines(&mut self, from: P, lines: &Batch, now: Instant) {
-        let session = lines.session();
-        if !is_sound(lines, self.horizon()) {
-            self.counts.malformed += lines.count();
+    /// Takes the records that are the next of their session. If records before them are missing, pulls those.
+    pub(super) fn handle_records(&mut self, from: P, records: &Batch, now: Instant) {
+        let session = records.session();
+        if !is_sound(records, self.horizon()) {
+            self.counts.malformed += records.count();
             return;
         }
         let next = self.streams.next(session);
-        if let Some(known) = lines.numbered(0..next) {
+        if let Some(known) = records.numbered(0..next) {
             self.take_below(&known, now);
         }
-        let Some(new) = lines.numbered(next..u64::MAX) else {
+        let Some(new) = records.numbered(next..u64::MAX) else {
             return;
         };
         let (room, bytes) = self.room_for(session);
-        // Later digests offer the other lines again, until the log has confirmed some of the kept ones.
+        // Later digests offer the other records again, until the log has confirmed some of the kept ones.
         let fitting = if bytes > 0 { new.slice(0..room) } else { None };
         let left_out = new.count() - fitting.as_ref().map_or(0, Batch::count);
         match fitting {
-            // No other peer can have lines of this session that this pool has not said.
+            // No other peer can have records of this session that this pool has not said.
             _ if session == self.session => self.counts.malformed += new.count(),
-            Some(lines) if lines.numbers().start > next => self.pull_gap(from, &new, now),
+            Some(records) if records.numbers().start > next => self.pull_gap(from, &new, now),
             fitting => {
                 self.counts.refused += left_out;
-                fitting.into_iter().for_each(|lines| self.take(&lines, now));
+                fitting.into_iter().for_each(|records| self.take(&records, now));
             }
         }
     }
 
-    /// Pulls the lines that a digest or a rest offers and this pool lacks.
+    /// Pulls the records that a digest or a rest offers and this pool lacks.
     pub(super) fn compare(&mut self, peer: P, ranges: &[Range], now: Instant) {
         let ranges = self.within_table(ranges);
         let wants = ranges.iter().filter_map(|range| self.handle_offer(peer, *range, now)).collect();
         self.pull(peer, wants);
     }
 
-    /// Pulls the lines that a digest offers out of those missing below the kept ones.
+    /// Pulls the records that a digest offers out of those missing below the kept ones.
     pub(super) fn fill_gaps(&mut self, peer: P, ranges: &[Range], now: Instant) {
         if !self.gaps.is_empty() {
             let ranges = self.within_table(ranges);
@@ -58,7 +58,7 @@ impl<P: Copy + Ord> Pool<P> {
         }
     }
 
-    /// Answers a pull with lines up to a size limit, and then with the ranges of the unfinished sessions.
+    /// Answers a pull with records up to a size limit, and then with the ranges of the unfinished sessions.
     pub(super) fn answer(&mut self, peer: P, wants: &[Want]) {
         let wants = self.within_table(wants);
         let mut room = MAX_PULL_ANSWER_BYTES;
@@ -69,44 +69,44 @@ impl<P: Copy + Ord> Pool<P> {
                 continue;
             };
             if from < stream.lo() {
-                // The log answers for confirmed lines.
+                // The log answers for confirmed records.
                 continue;
             }
-            for lines in stream.numbered(from..u64::MAX) {
-                let Some(left) = room.checked_sub(lines.weight()) else {
+            for records in stream.numbered(from..u64::MAX) {
+                let Some(left) = room.checked_sub(records.weight()) else {
                     ranges.push(stream.range(session));
                     break;
                 };
                 room = left;
-                found.extend(lines.lines());
+                found.extend(records.records());
             }
         }
-        // Lines that were said one by one travel together.
-        Batch::gather(found).into_iter().for_each(|lines| self.send_lines(To::One(peer), lines));
+        // Records that were said one by one travel together.
+        Batch::gather(found).into_iter().for_each(|records| self.send_records(To::One(peer), records));
         if !ranges.is_empty() {
             self.send(peer, Message::Rest { ranges });
         }
     }
 
-    /// Sends lines.
-    pub(crate) fn send_lines(&mut self, to: To<P>, lines: Batch) {
-        self.transmits.push_back(Transmit { to, message: Message::Lines(lines) });
+    /// Sends records.
+    pub(crate) fn send_records(&mut self, to: To<P>, records: Batch) {
+        self.transmits.push_back(Transmit { to, message: Message::Records(records) });
     }
 
     /// Goes on with a pull that the peer has answered in part.
     pub(super) fn handle_rest(&mut self, peer: P, ranges: &[Range], now: Instant) {
         let ranges = self.within_table(ranges);
         ranges.iter().for_each(|range| self.fetches.answered(range.session, peer));
-        // If a range begins above the next number, the peer has the wanted lines neither in its pool nor in its log.
+        // If a range begins above the next number, the peer has the wanted records neither in its pool nor in its log.
         let is_lost = |range: &&Range| {
             let is_of_others = range.session != self.session && range.is_sound(self.horizon());
-            // A full pool has refused the lines of the answer, which is no sign that they are lost.
+            // A full pool has refused the records of the answer, which is no sign that they are lost.
             let is_beyond = range.lo > self.streams.next(range.session) && self.can_take(range.session);
             is_of_others && is_beyond && !self.is_written_off(range)
         };
         let lost: Vec<Range> = ranges.iter().filter(is_lost).copied().collect();
         if lost.iter().any(|range| !self.missing.contains(range.session)) {
-            // Another peer may have some of these lines.
+            // Another peer may have some of these records.
             let everybody: Vec<P> = self.reachable.iter().copied().collect();
             everybody.into_iter().for_each(|peer| self.send_digest(peer, true));
         }
@@ -135,7 +135,7 @@ impl<P: Copy + Ord> Pool<P> {
         self.send(peer, Message::Digest { ranges, reply });
     }
 
-    /// Skips the lines that no reachable peer has offered for long enough.
+    /// Skips the records that no reachable peer has offered for long enough.
     pub(super) fn give_up(&mut self, now: Instant) {
         for skip in self.missing.due(now) {
             let want = self.skip_to(skip, now);
@@ -143,56 +143,56 @@ impl<P: Copy + Ord> Pool<P> {
         }
     }
 
-    /// Takes lines that are the next of their session.
-    fn take(&mut self, lines: &Batch, now: Instant) {
-        let session = lines.session();
-        let numbers = lines.numbers();
-        let (first, last) = lines.lamports();
+    /// Takes records that are the next of their session.
+    fn take(&mut self, records: &Batch, now: Instant) {
+        let session = records.session();
+        let numbers = records.numbers();
+        let (first, last) = records.lamports();
         let stream = self.streams.get(session);
         if stream.is_some_and(|stream| stream.has_begun() && first <= stream.lamport()) {
-            self.counts.malformed += lines.count();
+            self.counts.malformed += records.count();
             return;
         }
         let begun = stream.is_some_and(Stream::has_begun);
         if stream.is_none() && !self.admit(session, Stream::starting_at(0, 0), now) {
-            self.counts.refused += lines.count();
+            self.counts.refused += records.count();
             return;
         }
         self.lamport = self.lamport.max(last);
         self.missing.advance(session, numbers.end, now);
-        // The pool may have shown the lines up to its floor before it forgot their session.
+        // The pool may have shown the records up to its floor before it forgot their session.
         let expired =
-            if begun { 0 } else { self.streams.floor().saturating_add(1).saturating_sub(first).min(lines.count()) };
+            if begun { 0 } else { self.streams.floor().saturating_add(1).saturating_sub(first).min(records.count()) };
         if expired > 0 {
             self.counts.refused += expired;
             self.streams.pass_over(session, numbers.start + expired, first + expired - 1);
         }
-        if let Some(lines) = lines.slice(expired..u64::MAX) {
-            self.keep(Kept { lines, came: now }, now);
+        if let Some(records) = records.slice(expired..u64::MAX) {
+            self.keep(Kept { records, came: now }, now);
         }
         self.pull_more(session, now);
     }
 
-    /// Takes lines that are missing below the kept ones.
-    fn take_below(&mut self, lines: &Batch, now: Instant) {
-        let session = lines.session();
+    /// Takes records that are missing below the kept ones.
+    fn take_below(&mut self, records: &Batch, now: Instant) {
+        let session = records.session();
         if self.gaps.is_empty() {
-            self.counts.duplicates += lines.count();
+            self.counts.duplicates += records.count();
             return;
         }
-        for say in lines.lines() {
+        for record in records.records() {
             let lo = self.streams.get(session).map_or(0, Stream::lo);
-            match self.gaps.take(Kept { lines: say.into(), came: now }, lo, &self.limits) {
-                Some(lines) => {
+            match self.gaps.take(Kept { records: record.into(), came: now }, lo, &self.limits) {
+                Some(records) => {
                     self.touched.push(session);
-                    lines.into_iter().rev().for_each(|line| self.streams.put_back(line));
+                    records.into_iter().rev().for_each(|record| self.streams.put_back(record));
                 }
                 None => self.counts.duplicates += 1,
             }
         }
     }
 
-    /// Asks another peer for more of `session`, if a line has just ended its pull.
+    /// Asks another peer for more of `session`, if a record has just ended its pull.
     fn pull_more(&mut self, session: Session, now: Instant) {
         let next = self.streams.next(session);
         if let Some((peer, hi)) = self.fetches.advance(session, next, now) {
@@ -201,19 +201,19 @@ impl<P: Copy + Ord> Pool<P> {
         }
     }
 
-    /// Pulls the lines missing before these from their sender.
-    fn pull_gap(&mut self, from: P, lines: &Batch, now: Instant) {
-        let session = lines.session();
-        let expired = self.streams.get(session).is_none() && lines.lamports().1 <= self.streams.floor();
+    /// Pulls the records missing before these from their sender.
+    fn pull_gap(&mut self, from: P, records: &Batch, now: Instant) {
+        let session = records.session();
+        let expired = self.streams.get(session).is_none() && records.lamports().1 <= self.streams.floor();
         if expired {
-            self.counts.refused += lines.count();
+            self.counts.refused += records.count();
         } else if self.reachable.contains(&from) {
-            let want = self.want(session, from, lines.numbers().end, now);
+            let want = self.want(session, from, records.numbers().end, now);
             self.pull(from, want.into_iter().collect());
         }
     }
 
-    /// Compares an offered range with the kept lines. Returns the request for `peer`, if any.
+    /// Compares an offered range with the kept records. Returns the request for `peer`, if any.
     fn handle_offer(&mut self, peer: P, range: Range, now: Instant) -> Option<Want> {
         if !range.is_sound(self.horizon()) {
             self.counts.malformed += 1;
@@ -227,14 +227,14 @@ impl<P: Copy + Ord> Pool<P> {
             return None;
         }
         if range.lo > next && range.lo == range.hi && !self.from_elsewhere {
-            // The peer keeps no lines of this session, as a newcomer does. That does not show whether other peers have
-            // them.
+            // The peer keeps no records of this session, as a newcomer does. That does not show whether other peers
+            // have them.
             return None;
         }
         if range.lo > next {
-            // The peer has confirmed the missing lines. They come with the log or, from another history, in answer to a
-            // pull. If the peer has lost them, its answer says so. After such an answer, this pool skips to the lines
-            // that peers offer.
+            // The peer has confirmed the missing records. They come with the log or, from another history, in answer to
+            // a pull. If the peer has lost them, its answer says so. After such an answer, this pool skips to the
+            // records that peers offer.
             if self.missing.contains(range.session)
                 && let Some(skip) = self.missing.offer(peer, range, now)
             {
@@ -246,7 +246,7 @@ impl<P: Copy + Ord> Pool<P> {
         self.want(range.session, peer, range.hi, now)
     }
 
-    /// Returns true if a peer only says again that lines are lost.
+    /// Returns true if a peer only says again that records are lost.
     fn is_written_off(&self, range: &Range) -> bool {
         range.lo == range.hi && range.hi <= self.streams.awaited(range.session)
     }
@@ -271,8 +271,8 @@ impl<P: Copy + Ord> Pool<P> {
     }
 
     fn can_take(&self, session: Session) -> bool {
-        let (lines, bytes) = self.room_for(session);
-        lines > 0 && bytes > 0
+        let (records, bytes) = self.room_for(session);
+        records > 0 && bytes > 0
     }
 
     fn pull(&mut self, peer: P, wants: Vec<Want>) {
@@ -299,11 +299,11 @@ impl<P: Copy + Ord> Pool<P> {
     }
 }
 
-/// Returns true if an honest pool could have sent these lines. `horizon` is the greatest Lamport time to believe.
-pub(super) fn is_sound(lines: &Batch, horizon: u64) -> bool {
-    let (first, last) = lines.lamports();
-    lines.numbers().start < first
+/// Returns true if an honest pool could have sent these records. `horizon` is the greatest Lamport time to believe.
+pub(super) fn is_sound(records: &Batch, horizon: u64) -> bool {
+    let (first, last) = records.lamports();
+    records.numbers().start < first
         && last <= horizon
-        && lines.heads().len() <= MAX_HEADS
-        && lines.bodies().all(|body| body.len() <= MAX_BODY_BYTES)
+        && records.heads().len() <= MAX_HEADS
+        && records.bodies().all(|body| body.len() <= MAX_BODY_BYTES)
 }

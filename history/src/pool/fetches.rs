@@ -6,22 +6,23 @@ use std::time::Instant;
 use super::limits::PULL_TIMEOUT;
 use crate::Session;
 
-/// The pulls under way, at most one for each session. So a peer that returns to many neighbours fetches no line twice.
+/// The pulls under way, at most one for each session. So a peer that returns to many neighbours fetches no record
+/// twice.
 #[derive(Clone, Debug)]
 pub(super) struct Fetches<P> {
     asked: BTreeMap<Session, Pull<P>>,
-    /// The most pulls at once. Above it the pool asks for nothing; a later digest offers the same lines again.
+    /// The most pulls at once. Above it the pool asks for nothing; a later digest offers the same records again.
     limit: usize,
 }
 
 #[derive(Clone, Copy, Debug)]
 struct Pull<P> {
     peer: P,
-    /// The number after the last line of the pull.
+    /// The number after the last record of the pull.
     hi: u64,
     /// The time from which the pool may ask another peer.
     expires: Instant,
-    /// Another peer that has more lines, and the number after its last one. The pool asks it after this pull.
+    /// Another peer that has more records, and the number after its last one. The pool asks it after this pull.
     more: Option<(P, u64)>,
 }
 
@@ -30,7 +31,7 @@ impl<P: Copy + Ord> Fetches<P> {
         Self { asked: BTreeMap::new(), limit }
     }
 
-    /// Notes that `peer` has the missing lines of `session` up to `hi`. Returns true if the pool is to ask for them.
+    /// Notes that `peer` has the missing records of `session` up to `hi`. Returns true if the pool is to ask for them.
     pub(super) fn ask(&mut self, session: Session, peer: P, hi: u64, now: Instant) -> bool {
         let full = self.asked.len() >= self.limit;
         match self.asked.get_mut(&session) {
@@ -47,7 +48,7 @@ impl<P: Copy + Ord> Fetches<P> {
     }
 
     /// Notes that `next` is now the first missing number of `session`. If that ends the pull, returns the peer to ask
-    /// for more lines, and the number after its last one.
+    /// for more records, and the number after its last one.
     pub(super) fn advance(&mut self, session: Session, next: u64, now: Instant) -> Option<(P, u64)> {
         let pull = self.asked.get_mut(&session)?;
         if next < pull.hi {

@@ -1,4 +1,4 @@
-//! The causal frontier: the last shown lines that no other shown line follows.
+//! The causal frontier: the last shown records that no other shown record follows.
 
 use std::collections::VecDeque;
 
@@ -7,29 +7,29 @@ use crate::{Batch, MessageId, Session};
 
 /// A queue of at most [`MAX_HEADS`] ids, the least recently shown first. When it is full, the oldest id leaves.
 ///
-/// A line that names the whole frontier follows, through it, every line shown before.
+/// A record that names the whole frontier follows, through it, every record shown before.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Frontier {
     ids: VecDeque<MessageId>,
 }
 
 impl Frontier {
-    /// Adds the last of the lines that the pool has just shown. It replaces the lines that they follow: their heads and
-    /// their author's last line.
-    pub(super) fn deliver(&mut self, lines: &Batch) {
-        self.ids.retain(|id| id.session != lines.session() && !lines.heads().contains(id));
+    /// Adds the last of the records that the pool has just shown. It replaces the records that they follow: their heads
+    /// and their author's last record.
+    pub(super) fn deliver(&mut self, records: &Batch) {
+        self.ids.retain(|id| id.session != records.session() && !records.heads().contains(id));
         if self.ids.len() == MAX_HEADS {
             self.ids.pop_front();
         }
-        self.ids.push_back(lines.last_id());
+        self.ids.push_back(records.last_id());
     }
 
-    /// Removes the lines of `session`.
+    /// Removes the records of `session`.
     pub(super) fn forget(&mut self, session: Session) {
         self.ids.retain(|id| id.session != session);
     }
 
-    /// Returns the heads for the next line of `author`, without the author's own previous line.
+    /// Returns the heads for the next record of `author`, without the author's own previous record.
     pub(super) fn heads(&self, author: Session) -> Vec<MessageId> {
         let others = self.ids.iter().filter(|id| id.session != author);
         others.copied().collect()

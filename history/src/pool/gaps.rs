@@ -1,8 +1,8 @@
-//! Gaps: lines that a leader's log needs next, and that its pool has passed over.
+//! Gaps: records that a leader's log needs next, and that its pool has passed over.
 //!
-//! Usually there are no gaps, because a pool passes over confirmed lines only. Two cases differ. After a member gives
-//! up its history for another, the lines need a new confirmation, and any peer may hold them. A peer that was away for
-//! long passes over lines that no reachable peer had, and a later one may bring them.
+//! Usually there are no gaps, because a pool passes over confirmed records only. Two cases differ. After a member gives
+//! up its history for another, the records need a new confirmation, and any peer may hold them. A peer that was away
+//! for long passes over records that no reachable peer had, and a later one may bring them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
@@ -19,27 +19,27 @@ pub(super) struct Gaps<P> {
 
 #[derive(Clone, Debug)]
 struct Gap<P> {
-    /// The time since which the next line is missing.
+    /// The time since which the next record is missing.
     since: Instant,
-    /// The number of the first of `lines`, or of the missing line if there are none.
+    /// The number of the first of `records`, or of the missing record if there are none.
     from: u64,
-    /// The lines received so far, in sequence and each by itself.
-    lines: Vec<Kept>,
+    /// The records received so far, in sequence and each by itself.
+    records: Vec<Kept>,
     weight: usize,
     /// The time until which the pool waits for an answer.
     asked: Option<Instant>,
-    /// The peers that lack the next missing line, each with the first later number that it has.
+    /// The peers that lack the next missing record, each with the first later number that it has.
     without: BTreeMap<P, Option<u64>>,
 }
 
-/// A line that no reachable peer has.
+/// A record that no reachable peer has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Lost {
-    /// The line's session.
+    /// The record's session.
     pub(crate) session: Session,
-    /// The line's number.
+    /// The record's number.
     pub(crate) number: u64,
-    /// The number of the first later line that a peer has. `None` if no line waits for the lost one.
+    /// The number of the first later record that a peer has. `None` if no record waits for the lost one.
     pub(crate) next: Option<u64>,
 }
 
@@ -65,8 +65,8 @@ impl<P: Copy + Ord> Gaps<P> {
         } else if gap.next() < next {
             *gap = Gap::new(next, now);
         } else if gap.from < next {
-            let passed = usize::try_from(next - gap.from).unwrap_or(usize::MAX).min(gap.lines.len());
-            gap.weight -= gap.lines.drain(..passed).map(|line| line.lines.weight()).sum::<usize>();
+            let passed = usize::try_from(next - gap.from).unwrap_or(usize::MAX).min(gap.records.len());
+            gap.weight -= gap.records.drain(..passed).map(|record| record.records.weight()).sum::<usize>();
             gap.from = next;
         }
     }
@@ -79,13 +79,13 @@ impl<P: Copy + Ord> Gaps<P> {
         self.gaps.clear();
     }
 
-    /// Erases the lines that have come.
+    /// Erases the records that have come.
     pub(super) fn erase(&mut self, eraser: &dyn Eraser) {
         for gap in self.gaps.values_mut() {
-            for line in &mut gap.lines {
-                if let Some(tombstone) = line.lines.erased(eraser, || None).and_then(|mut one| one.pop()) {
-                    gap.weight = gap.weight - line.lines.weight() + tombstone.weight();
-                    line.lines = tombstone;
+            for record in &mut gap.records {
+                if let Some(tombstone) = record.records.erased(eraser, || None).and_then(|mut one| one.pop()) {
+                    gap.weight = gap.weight - record.records.weight() + tombstone.weight();
+                    record.records = tombstone;
                 }
             }
         }
@@ -95,16 +95,16 @@ impl<P: Copy + Ord> Gaps<P> {
         self.gaps.is_empty()
     }
 
-    /// Returns the lines of a gap that have already come.
-    pub(super) fn lines(&self, session: Session) -> impl Iterator<Item = &Batch> {
-        self.gaps.get(&session).into_iter().flat_map(|gap| &gap.lines).map(|line| &line.lines)
+    /// Returns the records of a gap that have already come.
+    pub(super) fn records(&self, session: Session) -> impl Iterator<Item = &Batch> {
+        self.gaps.get(&session).into_iter().flat_map(|gap| &gap.records).map(|record| &record.records)
     }
 
-    /// Returns a line of a gap that has already come.
-    pub(super) fn line(&self, session: Session, number: u64) -> Option<Batch> {
+    /// Returns a record of a gap that has already come.
+    pub(super) fn record(&self, session: Session, number: u64) -> Option<Batch> {
         let gap = self.gaps.get(&session)?;
         let at = usize::try_from(number.checked_sub(gap.from)?).ok()?;
-        gap.lines.get(at).map(|line| line.lines.clone())
+        gap.records.get(at).map(|record| record.records.clone())
     }
 
     /// Compares the ranges that a peer offers with the gaps. Returns the requests for that peer.
@@ -129,26 +129,26 @@ impl<P: Copy + Ord> Gaps<P> {
         wants
     }
 
-    /// Takes a line if it is the next missing one and there is room. Returns all lines of the gap once they reach `lo`,
-    /// and an empty list before that.
-    pub(super) fn take(&mut self, line: Kept, lo: u64, limits: &Limits) -> Option<Vec<Kept>> {
-        let session = line.lines.session();
-        let numbers = line.lines.numbers();
+    /// Takes a record if it is the next missing one and there is room. Returns all records of the gap once they reach
+    /// `lo`, and an empty list before that.
+    pub(super) fn take(&mut self, record: Kept, lo: u64, limits: &Limits) -> Option<Vec<Kept>> {
+        let session = record.records.session();
+        let numbers = record.records.numbers();
         let gap = self.gaps.get_mut(&session)?;
-        let is_full = gap.lines.len() as u64 >= limits.session_lines || gap.weight >= limits.session_bytes;
-        let is_later = gap.lines.last().is_none_or(|last| last.lines.lamports() < line.lines.lamports());
+        let is_full = gap.records.len() as u64 >= limits.session_records || gap.weight >= limits.session_bytes;
+        let is_later = gap.records.last().is_none_or(|last| last.records.lamports() < record.records.lamports());
         if numbers.start != gap.next() || !is_later || is_full {
             return None;
         }
-        gap.since = line.came;
-        gap.weight += line.lines.weight();
-        gap.lines.push(line);
+        gap.since = record.came;
+        gap.weight += record.records.weight();
+        gap.records.push(record);
         gap.without.clear();
         gap.asked = None;
         if gap.next() < lo {
             return Some(Vec::new());
         }
-        self.gaps.remove(&session).map(|gap| gap.lines)
+        self.gaps.remove(&session).map(|gap| gap.records)
     }
 
     /// Forgets a peer that has become unreachable.
@@ -158,7 +158,7 @@ impl<P: Copy + Ord> Gaps<P> {
         }
     }
 
-    /// Returns a line that no reachable peer has, after a wait of [`GIVE_UP`].
+    /// Returns a record that no reachable peer has, after a wait of [`GIVE_UP`].
     pub(super) fn lost(&self, reachable: &BTreeSet<P>, now: Instant) -> Option<Lost> {
         let is_lost =
             |gap: &Gap<P>| gap.since + GIVE_UP <= now && reachable.iter().all(|peer| gap.without.contains_key(peer));
@@ -170,10 +170,10 @@ impl<P: Copy + Ord> Gaps<P> {
 
 impl<P> Gap<P> {
     fn new(from: u64, now: Instant) -> Self {
-        Self { since: now, from, lines: Vec::new(), weight: 0, asked: None, without: BTreeMap::new() }
+        Self { since: now, from, records: Vec::new(), weight: 0, asked: None, without: BTreeMap::new() }
     }
 
     fn next(&self) -> u64 {
-        self.from + self.lines.len() as u64
+        self.from + self.records.len() as u64
     }
 }

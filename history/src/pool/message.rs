@@ -7,23 +7,23 @@ use crate::{Batch, Session};
 /// A message from one pool to another.
 ///
 /// ```text
-/// author  ── Lines ────────────────────▶ everyone reachable
+/// author  ── Records ────────────────────▶ everyone reachable
 ///
 /// A       ── Digest { reply: true } ───▶ B      on becoming reachable, and each second to one at random
 /// A       ◀─ Digest { reply: false } ─── B
 /// A       ── Pull ─────────────────────▶ B      if B has what A lacks (and B likewise)
-/// A       ◀─ Lines, Lines, … ────────── B
+/// A       ◀─ Records, Records, … ────────── B
 /// A       ◀─ Rest ────────────────────── B      only if that was not all; A pulls again at once
 /// ```
 ///
 /// Messages may be lost, repeated or late. The next exchange repairs that.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Message {
-    /// Lines in a row. Their author sends them when it says them, and any peer sends them in answer to a
-    /// [`Pull`](Message::Pull). The receiver takes each line that is the next of its session, and ignores those that it
-    /// has. If lines before them are missing, the receiver pulls them from the sender.
-    Lines(Batch),
-    /// The ranges of lines that the sender has. The receiver pulls the lines that it lacks. If `reply` is set, it
+    /// Records in a row. Their author sends them when it says them, and any peer sends them in answer to a
+    /// [`Pull`](Message::Pull). The receiver takes each record that is the next of its session, and ignores those that
+    /// it has. If records before them are missing, the receiver pulls them from the sender.
+    Records(Batch),
+    /// The ranges of records that the sender has. The receiver pulls the records that it lacks. If `reply` is set, it
     /// answers with its own digest.
     Digest {
         /// One range for each known session.
@@ -31,7 +31,7 @@ pub enum Message {
         /// True if the sender wants the receiver's digest in return.
         reply: bool,
     },
-    /// A request for lines that the sender lacks. The receiver answers with up to 256 KiB of lines. It adds a
+    /// A request for records that the sender lacks. The receiver answers with up to 256 KiB of records. It adds a
     /// [`Rest`](Message::Rest) if they do not reach the end of each session, or cannot begin at the wanted number.
     Pull {
         /// At most one request for each session.
@@ -45,18 +45,18 @@ pub enum Message {
     },
 }
 
-/// The lines that a pool has of a session: the numbers from `lo` up to, but not including, `hi`.
+/// The records that a pool has of a session: the numbers from `lo` up to, but not including, `hi`.
 ///
-/// Empty (`lo == hi`) if the pool knows the session and keeps none of its lines.
+/// Empty (`lo == hi`) if the pool knows the session and keeps none of its records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Range {
     /// The session.
     pub session: Session,
     /// The first kept number.
     pub lo: u64,
-    /// The number after the last line.
+    /// The number after the last record.
     pub hi: u64,
-    /// The Lamport time of the last known line, kept or not. At least `hi`, since every line raises it.
+    /// The Lamport time of the last known record, kept or not. At least `hi`, since every record raises it.
     pub lamport: u64,
 }
 
@@ -67,7 +67,7 @@ impl Range {
     }
 }
 
-/// A request for the lines of a session numbered `from` and above.
+/// A request for the records of a session numbered `from` and above.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Want {
     /// The session.

@@ -1,12 +1,12 @@
-//! Sessions whose next line no peer seems to have any more.
+//! Sessions whose next record no peer seems to have any more.
 //!
-//! A peer may be away while the others say more lines than they keep. When it returns, every neighbour's range begins
+//! A peer may be away while the others say more records than they keep. When it returns, every neighbour's range begins
 //! above its own end. It has to skip, but not at the first such range: a newcomer's range is short, and an older
 //! neighbour may still have the rest. So it waits until no peer has offered its next number for [`GIVE_UP`]. Then it
 //! skips to the lowest offered number.
 //!
-//! While an author talks fast, its oldest lines keep leaving. The line that the peer skips to is then gone when its
-//! pull arrives. The neighbour offers a higher range, and the peer skips to the middle of it. Half of the kept lines
+//! While an author talks fast, its oldest records keep leaving. The record that the peer skips to is then gone when its
+//! pull arrives. The neighbour offers a higher range, and the peer skips to the middle of it. Half of the kept records
 //! are lost, and the pull has the time of the other half to arrive. (Skips to each new beginning would never end. A
 //! skip to the end would lose more.)
 
@@ -34,11 +34,11 @@ struct Wait<P> {
     since: Instant,
     /// The range that each peer offers; never empty.
     offers: BTreeMap<P, Range>,
-    /// The peer asked after the skip, until a line comes.
+    /// The peer asked after the skip, until a record comes.
     asked: Option<P>,
 }
 
-/// The number to skip to, and the peer to ask for the lines from there on.
+/// The number to skip to, and the peer to ask for the records from there on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Skip<P> {
     pub(super) to: u64,
@@ -79,7 +79,7 @@ impl<P: Copy + Ord> Missing<P> {
         }
     }
 
-    /// Returns a skip for each session to give up. The session then counts as skipped until a line comes, or for
+    /// Returns a skip for each session to give up. The session then counts as skipped until a record comes, or for
     /// [`GIVE_UP`].
     pub(super) fn due(&mut self, now: Instant) -> Vec<Skip<P>> {
         self.sessions.retain(|_, wait| wait.asked.is_none() || !wait.is_over(now));
@@ -102,8 +102,8 @@ impl<P: Copy + Ord> Missing<P> {
         self.sessions.values().filter(|wait| wait.asked.is_none()).map(|wait| wait.since + GIVE_UP).min()
     }
 
-    /// Notes that the lines of `session` below `next` have come. A report that all later ones are lost still stands, with
-    /// a new wait, because nobody would repeat it.
+    /// Notes that the records of `session` below `next` have come. A report that all later ones are lost still stands,
+    /// with a new wait, because nobody would repeat it.
     pub(super) fn advance(&mut self, session: Session, next: u64, now: Instant) {
         let Some(wait) = self.sessions.get_mut(&session) else { return };
         wait.offers.retain(|_, range| range.lo == range.hi && next < range.lo);

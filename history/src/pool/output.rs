@@ -27,11 +27,11 @@ pub enum To<P> {
 /// An event for the application.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Event {
-    /// Lines to show. Each line comes only once, the pool's own lines included. Each author's lines come in the order
-    /// said.
+    /// Records to show. Each record comes only once, the pool's own records included. Each author's records come in the
+    /// order said.
     Delivered(Batch),
-    /// Lines of `session` that this peer missed, and that no reachable peer has any more. Their numbers run from `from`
-    /// up to, but not including, `to`.
+    /// Records of `session` that this peer missed, and that no reachable peer has any more. Their numbers run from
+    /// `from` up to, but not including, `to`.
     Skipped {
         /// The session.
         session: Session,
@@ -42,27 +42,27 @@ pub enum Event {
     },
 }
 
-/// The reasons why a pool refuses to say a line. The pool stays as it was.
+/// The reasons why a pool refuses to say a record. The pool stays as it was.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SayError {
     /// The body is longer than [`MAX_BODY_BYTES`]. The error returns it.
     #[error("a message of {} bytes is longer than {MAX_BODY_BYTES}", .0.len())]
     TooLong(Bytes),
-    /// The backlog of unconfirmed lines is full: see [`Limits`](crate::Limits). The error returns the body.
+    /// The backlog of unconfirmed records is full: see [`Limits`](crate::Limits). The error returns the body.
     #[error("too many messages wait to be confirmed")]
     BacklogFull(Bytes),
 }
 
-/// The counts of ignored and lost items since the pool began. They count lines unless a field says otherwise.
+/// The counts of ignored and lost items since the pool began. They count records unless a field says otherwise.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Counts {
-    /// Lines that came again. A few are usual: a line said during a pull from its author comes both ways.
+    /// Records that came again. A few are usual: a record said during a pull from its author comes both ways.
     pub duplicates: u64,
-    /// Lines, ranges and requests that no honest pool sends: too long, backwards, or far in the future.
+    /// Records, ranges and requests that no honest pool sends: too long, backwards, or far in the future.
     pub malformed: u64,
-    /// Lines that the pool may have shown before, being at or below its floor, and lines for which it had no room.
+    /// Records that the pool may have shown before, being at or below its floor, and records for which it had no room.
     pub refused: u64,
-    /// Lines that left unconfirmed, because the pool forgot their session or skipped to later ones.
+    /// Records that left unconfirmed, because the pool forgot their session or skipped to later ones.
     pub left: u64,
     /// Numbers that the pool skipped because no peer had them any more.
     pub skipped: u64,

@@ -1,4 +1,4 @@
-//! The lines of one session: a gapless range of numbers. The pool may not have shown the last ones yet.
+//! The records of one session: a gapless range of numbers. The pool may not have shown the last ones yet.
 
 use std::collections::VecDeque;
 use std::ops::Range as Numbers;
@@ -7,28 +7,28 @@ use std::time::Instant;
 use super::message::Range;
 use crate::{Batch, Session};
 
-/// Kept lines that came together.
+/// Kept records that came together.
 #[derive(Clone, Debug)]
 pub(super) struct Kept {
-    pub(super) lines: Batch,
-    /// The arrival time. The lines wait for those that they follow for at most [`MAX_HOLD`](super::limits::MAX_HOLD)
+    pub(super) records: Batch,
+    /// The arrival time. The records wait for those that they follow for at most [`MAX_HOLD`](super::limits::MAX_HOLD)
     /// from then.
     pub(super) came: Instant,
 }
 
-/// The lines of one session, with `lo() <= delivered() <= next()`. The stream keeps the lines from `lo` on, has shown
-/// those below `delivered`, and has taken those below `next`.
+/// The records of one session, with `lo() <= delivered() <= next()`. The stream keeps the records from `lo` on, has
+/// shown those below `delivered`, and has taken those below `next`.
 #[derive(Clone, Debug)]
 pub(super) struct Stream {
     batches: VecDeque<Kept>,
     lo: u64,
     next: u64,
     delivered: u64,
-    /// The lines from `next` up to here are lost, and the pool has said so. No peer has offered a later one.
+    /// The records from `next` up to here are lost, and the pool has said so. No peer has offered a later one.
     lost: u64,
-    /// The Lamport time of the last line taken. Before the first, that of the last line heard of.
+    /// The Lamport time of the last record taken. Before the first, that of the last record heard of.
     lamport: u64,
-    /// Set once the stream has taken a line.
+    /// Set once the stream has taken a record.
     begun: bool,
     weight: usize,
 }
@@ -39,17 +39,17 @@ impl Stream {
         Self { batches: VecDeque::new(), lo: next, next, delivered: next, lost: next, lamport, begun: false, weight: 0 }
     }
 
-    /// Takes lines from the number `next` on.
+    /// Takes records from the number `next` on.
     pub(super) fn push(&mut self, kept: Kept) {
-        debug_assert_eq!(kept.lines.numbers().start, self.next);
-        self.next = kept.lines.numbers().end;
-        (_, self.lamport) = kept.lines.lamports();
+        debug_assert_eq!(kept.records.numbers().start, self.next);
+        self.next = kept.records.numbers().end;
+        (_, self.lamport) = kept.records.lamports();
         self.begun = true;
-        self.weight += kept.lines.weight();
+        self.weight += kept.records.weight();
         self.batches.push_back(kept);
     }
 
-    /// Counts the lines below `next` as had without taking them.
+    /// Counts the records below `next` as had without taking them.
     pub(super) fn pass_over(&mut self, next: u64, lamport: u64) {
         debug_assert!(self.batches.is_empty() && !self.begun);
         self.lo = next;
@@ -58,35 +58,35 @@ impl Stream {
         self.lamport = self.lamport.max(lamport);
     }
 
-    /// Puts the shown lines just before `lo` back. Returns false for any others.
+    /// Puts the shown records just before `lo` back. Returns false for any others.
     pub(super) fn put_back(&mut self, kept: Kept) -> bool {
-        if kept.lines.numbers().end != self.lo {
+        if kept.records.numbers().end != self.lo {
             return false;
         }
-        self.lo = kept.lines.numbers().start;
-        self.weight += kept.lines.weight();
+        self.lo = kept.records.numbers().start;
+        self.weight += kept.records.weight();
         self.batches.push_front(kept);
         true
     }
 
     /// Replaces each kept batch by others with the same numbers.
-    pub(super) fn replace_lines(&mut self, mut replace: impl FnMut(&Batch) -> Vec<Batch>) {
-        for Kept { lines, came } in std::mem::take(&mut self.batches) {
-            self.batches.extend(replace(&lines).into_iter().map(|lines| Kept { lines, came }));
+    pub(super) fn replace_records(&mut self, mut replace: impl FnMut(&Batch) -> Vec<Batch>) {
+        for Kept { records, came } in std::mem::take(&mut self.batches) {
+            self.batches.extend(replace(&records).into_iter().map(|records| Kept { records, came }));
         }
-        self.weight = self.batches.iter().map(|kept| kept.lines.weight()).sum();
+        self.weight = self.batches.iter().map(|kept| kept.records.weight()).sum();
     }
 
-    /// Removes the lines below a number. The pool must have shown them.
+    /// Removes the records below a number. The pool must have shown them.
     pub(super) fn drop_below(&mut self, number: u64) {
         debug_assert!(number <= self.delivered);
-        while self.batches.front().is_some_and(|first| first.lines.numbers().start < number)
+        while self.batches.front().is_some_and(|first| first.records.numbers().start < number)
             && let Some(mut first) = self.batches.pop_front()
         {
-            self.weight -= first.lines.weight();
-            if let Some(rest) = first.lines.numbered(number..u64::MAX) {
+            self.weight -= first.records.weight();
+            if let Some(rest) = first.records.numbered(number..u64::MAX) {
                 self.weight += rest.weight();
-                first.lines = rest;
+                first.records = rest;
                 self.batches.push_front(first);
             }
         }
@@ -96,27 +96,27 @@ impl Stream {
         }
     }
 
-    /// Marks the first unshown lines as shown, and returns them.
+    /// Marks the first unshown records as shown, and returns them.
     pub(super) fn deliver(&mut self) -> Option<Batch> {
-        let lines = self.undelivered()?.lines.clone();
-        self.delivered = lines.numbers().end;
-        Some(lines)
+        let records = self.undelivered()?.records.clone();
+        self.delivered = records.numbers().end;
+        Some(records)
     }
 
-    /// Returns the first unshown lines, which came together.
+    /// Returns the first unshown records, which came together.
     pub(super) fn undelivered(&self) -> Option<&Kept> {
         self.batches.get(self.position(self.delivered))
     }
 
-    /// Returns the kept lines with these numbers.
+    /// Returns the kept records with these numbers.
     pub(super) fn numbered(&self, numbers: Numbers<u64>) -> impl Iterator<Item = Batch> {
         let batches = self.batches.range(self.position(numbers.start)..);
-        batches.map_while(move |kept| kept.lines.numbered(numbers.clone()))
+        batches.map_while(move |kept| kept.records.numbered(numbers.clone()))
     }
 
-    /// Returns the oldest kept lines.
+    /// Returns the oldest kept records.
     pub(super) fn first(&self) -> Option<&Batch> {
-        self.batches.front().map(|kept| &kept.lines)
+        self.batches.front().map(|kept| &kept.records)
     }
 
     /// Returns the first kept number.
@@ -134,12 +134,12 @@ impl Stream {
         self.next.max(self.lost)
     }
 
-    /// Notes that the lines from `next` up to a number are lost.
+    /// Notes that the records from `next` up to a number are lost.
     pub(super) fn write_off(&mut self, to: u64) {
         self.lost = self.lost.max(to);
     }
 
-    /// Returns the number below which the pool has shown or written off all lines.
+    /// Returns the number below which the pool has shown or written off all records.
     pub(super) fn settled(&self) -> u64 {
         if self.delivered == self.next { self.awaited() } else { self.delivered }
     }
@@ -157,7 +157,7 @@ impl Stream {
         self.begun
     }
 
-    /// Returns the number of kept lines.
+    /// Returns the number of kept records.
     pub(super) fn len(&self) -> u64 {
         self.next - self.lo
     }
@@ -172,6 +172,6 @@ impl Stream {
 
     /// Returns the position of the batch with this number, or else of the first one after it.
     fn position(&self, number: u64) -> usize {
-        self.batches.partition_point(|kept| kept.lines.numbers().end <= number)
+        self.batches.partition_point(|kept| kept.records.numbers().end <= number)
     }
 }

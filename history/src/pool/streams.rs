@@ -1,4 +1,4 @@
-//! All known sessions: their lines, and the session to forget first.
+//! All known sessions: their records, and the session to forget first.
 
 use std::collections::BTreeMap;
 
@@ -23,39 +23,39 @@ impl Streams {
         debug_assert!(before.is_none());
     }
 
-    /// Appends lines to a known session. They must be the next of that session.
+    /// Appends records to a known session. They must be the next of that session.
     pub(super) fn push(&mut self, kept: Kept) {
-        self.change(kept.lines.session(), |stream| stream.push(kept));
+        self.change(kept.records.session(), |stream| stream.push(kept));
     }
 
-    /// Counts the lines of a known session below `next` as had. The session must keep no lines.
+    /// Counts the records of a known session below `next` as had. The session must keep no records.
     pub(super) fn pass_over(&mut self, session: Session, next: u64, lamport: u64) {
         self.change(session, |stream| stream.pass_over(next, lamport));
     }
 
-    /// Marks the first unshown lines of `session` as shown, and returns them.
+    /// Marks the first unshown records of `session` as shown, and returns them.
     pub(super) fn deliver(&mut self, session: Session) -> Option<Batch> {
         self.streams.get_mut(&session)?.deliver()
     }
 
-    /// Notes that the next lines of a known session up to a number are lost.
+    /// Notes that the next records of a known session up to a number are lost.
     pub(super) fn write_off(&mut self, session: Session, to: u64) {
         self.change(session, |stream| stream.write_off(to));
     }
 
-    /// Removes the lines of `session` below a number. The pool must have shown them.
+    /// Removes the records of `session` below a number. The pool must have shown them.
     pub(super) fn drop_below(&mut self, session: Session, number: u64) {
         self.change(session, |stream| stream.drop_below(number));
     }
 
-    /// Puts lines back in front of the oldest ones of their session. They must be those just before.
+    /// Puts records back in front of the oldest ones of their session. They must be those just before.
     pub(super) fn put_back(&mut self, kept: Kept) {
-        self.change(kept.lines.session(), |stream| _ = stream.put_back(kept));
+        self.change(kept.records.session(), |stream| _ = stream.put_back(kept));
     }
 
     /// Replaces each kept batch by others with the same numbers.
-    pub(super) fn replace_lines(&mut self, mut replace: impl FnMut(&Batch) -> Vec<Batch>) {
-        self.streams.values_mut().for_each(|stream| stream.replace_lines(&mut replace));
+    pub(super) fn replace_records(&mut self, mut replace: impl FnMut(&Batch) -> Vec<Batch>) {
+        self.streams.values_mut().for_each(|stream| stream.replace_records(&mut replace));
         self.weight = self.streams.values().map(Stream::weight).sum();
     }
 
@@ -68,14 +68,14 @@ impl Streams {
         }
     }
 
-    /// Removes a session that keeps no lines.
+    /// Removes a session that keeps no records.
     pub(super) fn close(&mut self, session: Session) -> Option<Stream> {
         let stream = self.streams.remove(&session)?;
         debug_assert_eq!(stream.len(), 0);
         Some(stream)
     }
 
-    /// Removes a session that keeps no lines, and raises the floor to its last Lamport time.
+    /// Removes a session that keeps no records, and raises the floor to its last Lamport time.
     pub(super) fn forget(&mut self, session: Session) {
         if let Some(stream) = self.close(session) {
             self.raise_floor(stream.lamport());
@@ -87,14 +87,14 @@ impl Streams {
         self.floor = self.floor.max(lamport);
     }
 
-    /// Returns the number of lines of `session` that fit, and their bytes. The last of them may be longer than that.
+    /// Returns the number of records of `session` that fit, and their bytes. The last of them may be longer than that.
     pub(super) fn room(&self, session: Session, limits: &Limits) -> (u64, usize) {
-        let (lines, bytes) = self.get(session).map_or((0, 0), |stream| (stream.len(), stream.weight()));
+        let (records, bytes) = self.get(session).map_or((0, 0), |stream| (stream.len(), stream.weight()));
         let bytes = limits.session_bytes.saturating_sub(bytes).min(limits.total_bytes.saturating_sub(self.weight));
-        (limits.session_lines.saturating_sub(lines), bytes)
+        (limits.session_records.saturating_sub(records), bytes)
     }
 
-    /// Returns the session to forget first: one without lines if there is any, and the longest silent of those. Never
+    /// Returns the session to forget first: one without records if there is any, and the longest silent of those. Never
     /// returns `own`.
     pub(super) fn least_missed(&self, own: Session) -> Option<Session> {
         self.streams
@@ -123,12 +123,12 @@ impl Streams {
         self.get(session).map_or(0, Stream::delivered)
     }
 
-    /// Returns the number of `session` below which the pool has shown or written off all lines.
+    /// Returns the number of `session` below which the pool has shown or written off all records.
     pub(super) fn settled(&self, session: Session) -> u64 {
         self.get(session).map_or(0, Stream::settled)
     }
 
-    /// Returns true if no line has to wait for `id`. Then the pool has shown it, knows that it is lost, or began its
+    /// Returns true if no record has to wait for `id`. Then the pool has shown it, knows that it is lost, or began its
     /// session after it.
     pub(super) fn is_settled(&self, id: MessageId) -> bool {
         id.number < self.settled(id.session)

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use history::{Ballot, Log, LogConfig, LogMessage, Loss, Prepare, Regime};
+use history::{Ballot, HistoryId, Log, LogConfig, LogMessage, Loss, Prepare};
 
 use crate::start;
 
@@ -20,18 +20,18 @@ fn write(log: &mut Log<u8>, now: std::time::Instant) {
 /// bear its name; but it is led under a ballot above that promise.
 #[test]
 fn a_log_that_is_begun_after_a_promise_is_of_a_history_of_its_own() {
-    let (now, founded) = (start(), Regime::founded(0));
+    let (now, founded) = (start(), HistoryId::founded(0));
     let taken_over = founded.taken_over(0);
     let mut log = Log::new(1, LogConfig::default(), now);
     log.handle_members(&[0, 1], now);
     log.handle_reachable(0, now);
     log.handle_leader(Some(0), now);
-    let ballot = Ballot { regime: taken_over, round: 1, peer: 0 };
+    let ballot = Ballot { history_id: taken_over, round: 1, peer: 0 };
     let prepare = LogMessage::Prepare(Prepare {
         ballot,
-        person: true,
-        chain: Some(founded),
-        regime: Some(founded),
+        is_takeover: true,
+        decided_history: Some(founded),
+        history_id: Some(founded),
         config_index: 1,
         decided: 1,
         len: 1,
@@ -47,7 +47,7 @@ fn a_log_that_is_begun_after_a_promise_is_of_a_history_of_its_own() {
         log.handle_timeout(now);
         write(&mut log, now);
     }
-    assert_eq!(log.regime(), Some(Regime::founded(1)));
+    assert_eq!(log.history_id(), Some(HistoryId::founded(1)));
     assert!(log.established() > Some(ballot));
     assert!(log.decided() > 0, "it confirms");
 }

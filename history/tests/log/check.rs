@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use history::{
-    Alarm, Ballot, Durable, Entry, Index, Log, LogEvent, LogMessage, Prepare, Promise, Regime, RunningHash, Session,
+    Alarm, Ballot, Durable, Entry, HistoryId, Index, Log, LogEvent, LogMessage, Prepare, Promise, RunningHash, Session,
     SyncPiece,
 };
 
@@ -14,16 +14,16 @@ pub(crate) type Id = u8;
 #[derive(Default)]
 pub(crate) struct Check {
     /// All decisions, by history and place.
-    pub(crate) decided: BTreeMap<(Regime<Id>, u64), Arc<Entry<Id>>>,
+    pub(crate) decided: BTreeMap<(HistoryId<Id>, u64), Arc<Entry<Id>>>,
     promised: BTreeMap<Id, Option<Ballot<Id>>>,
     /// The greatest ballot that was established so far.
     greatest: Option<Ballot<Id>>,
     /// The same when each place was first decided: a log established under a lesser one need not have it.
-    decided_by: BTreeMap<(Regime<Id>, u64), Option<Ballot<Id>>>,
+    decided_by: BTreeMap<(HistoryId<Id>, u64), Option<Ballot<Id>>>,
     established: BTreeMap<Id, Ballot<Id>>,
     told: BTreeMap<Id, Told>,
     /// The state of a program at each place where a snapshot was made.
-    kept: BTreeMap<(Regime<Id>, u64), u64>,
+    kept: BTreeMap<(HistoryId<Id>, u64), u64>,
     /// The running hash at each place that a peer took back, until something stands there again.
     taken_back: BTreeMap<(Id, u64), RunningHash>,
     pub(crate) seen: Seen,
@@ -41,12 +41,12 @@ struct Told {
     /// Of each session the number that is to be applied next. After a snapshot it is not known.
     next: BTreeMap<Session, u64>,
     skipped: bool,
-    leaps: u64,
+    snapshot_installs: u64,
 }
 
 /// One decided place, and what was before it.
 struct Step {
-    regime: Option<Regime<Id>>,
+    history_id: Option<HistoryId<Id>>,
     hash: RunningHash,
     program: u64,
     next: Option<(Session, Option<u64>)>,
@@ -62,7 +62,7 @@ pub(crate) struct Seen {
     pub(crate) restarts: u32,
     pub(crate) snapshots: u32,
     pub(crate) states: u32,
-    pub(crate) lines: u32,
+    pub(crate) records: u32,
 }
 
 impl Told {
@@ -70,12 +70,19 @@ impl Told {
         self.from + self.steps.len() as u64
     }
 
-    fn regime(&self) -> Option<Regime<Id>> {
-        self.steps.last().and_then(|step| step.regime)
+    fn history_id(&self) -> Option<HistoryId<Id>> {
+        self.steps.last().and_then(|step| step.history_id)
     }
 
     fn begin_at(&mut self, place: u64, hash: RunningHash, program: u64) {
-        *self = Self { from: place, hash, program, skipped: place > 0, leaps: self.leaps, ..Self::default() };
+        *self = Self {
+            from: place,
+            hash,
+            program,
+            skipped: place > 0,
+            snapshot_installs: self.snapshot_installs,
+            ..Self::default()
+        };
     }
 
     fn undo(&mut self) {
@@ -102,7 +109,7 @@ impl Check {
         self.taken_back.retain(|(peer, _), _| *peer != id);
     }
 
-    /// Agreement and exactly once: a peer is told what all of its history were told, in order, each line once.
+    /// Agreement and exactly once: a peer is told what all of its history were told, in order, each record once.
     pub(crate) fn event(&mut self, id: Id, log: &Log<Id>, event: &LogEvent<Id>) {
         match event {
             LogEvent::Decided { index, piece, applies } => {
@@ -121,11 +128,11 @@ impl Check {
             }
             LogEvent::Skipped { index, state } => {
                 self.seen.snapshots += 1;
-                let regime = log.lineage().at(index.number());
-                let program = match (<[u8; 8]>::try_from(&**state), regime) {
-                    (Ok(bytes), Some(regime)) => {
+                let history_id = log.lineage().at(index.number());
+                let program = match (<[u8; 8]>::try_from(&**state), history_id) {
+                    (Ok(bytes), Some(history_id)) => {
                         let state = u64::from_be_bytes(bytes);
-                        let kept = self.kept.get(&(regime, index.number())).copied();
+                        let kept = self.kept.get(&(history_id, index.number())).copied();
                         self.seen.states += 1;
                         if kept != Some(state) {
                             self.fail(format!("{id} has {state} for what the program kept at {index}: {kept:?}"));
@@ -135,10 +142,10 @@ impl Check {
                     _ => 0,
                 };
                 let told = self.told.entry(id).or_default();
-                told.leaps = log.leaps();
+                told.snapshot_installs = log.snapshot_installs();
                 let hash = log.hash_at(index.number()).unwrap_or_default();
                 told.begin_at(index.number(), hash, program);
-                told.steps.push(Step { regime, hash, program, next: None });
+                told.steps.push(Step { history_id, hash, program, next: None });
                 told.from -= 1;
             }
             LogEvent::Alarm(Alarm::Diverged { peer, index }) => {
@@ -147,9 +154,9 @@ impl Check {
             LogEvent::Alarm(alarm) => self.fail(format!("{id}: {alarm:?}")),
             LogEvent::SnapshotDue { index } => {
                 let told = self.told.entry(id).or_default();
-                let (state, regime) = (told.program, told.regime());
-                let Some(regime) = regime else { return };
-                let kept = *self.kept.entry((regime, index.number())).or_insert(state);
+                let (state, history_id) = (told.program, told.history_id());
+                let Some(history_id) = history_id else { return };
+                let kept = *self.kept.entry((history_id, index.number())).or_insert(state);
                 if kept != state {
                     self.fail(format!("{id} makes {state} of all up to {index}, others {kept}"));
                 }
@@ -164,33 +171,33 @@ impl Check {
 
     fn note_decided(&mut self, id: Id, log: &Log<Id>, at: u64, entry: &Arc<Entry<Id>>, applies: bool) {
         let told = self.told.entry(id).or_default();
-        if at == 1 && told.leaps < log.leaps() {
-            told.leaps = log.leaps();
+        if at == 1 && told.snapshot_installs < log.snapshot_installs() {
+            told.snapshot_installs = log.snapshot_installs();
             told.begin_at(0, RunningHash::default(), 0);
         }
         let last = told.last();
         if last + 1 != at {
             return self.fail(format!("monotonicity: {id} decides {at} after {last}"));
         }
-        let regime = begins(entry, at).or(told.regime());
+        let history_id = begins(entry, at).or(told.history_id());
         let (hash, program) = (told.hash, told.program);
         told.hash = hash.then(entry);
         let now = told.hash;
         told.program = program.wrapping_mul(31).wrapping_add(at ^ entry.weight() as u64);
         let mut next = None;
         let mut wrong = None;
-        if let Entry::Line(say) = &**entry {
-            let known = told.next.get(&say.id.session).copied();
-            let expected = known.unwrap_or(if told.skipped { say.id.number } else { 0 });
-            if applies && expected != say.id.number {
-                wrong = Some(format!("exactly once: {id} applies {} where {expected} is next", say.id));
+        if let Entry::Record(record) = &**entry {
+            let known = told.next.get(&record.id.session).copied();
+            let expected = known.unwrap_or(if told.skipped { record.id.number } else { 0 });
+            if applies && expected != record.id.number {
+                wrong = Some(format!("exactly once: {id} applies {} where {expected} is next", record.id));
             }
-            if !applies && expected < say.id.number {
-                wrong = Some(format!("exactly once: {id} decides {} before {expected}", say.id));
+            if !applies && expected < record.id.number {
+                wrong = Some(format!("exactly once: {id} decides {} before {expected}", record.id));
             }
-            next = applies.then_some((say.id.session, known));
+            next = applies.then_some((record.id.session, known));
             if applies {
-                told.next.insert(say.id.session, say.id.number + 1);
+                told.next.insert(record.id.session, record.id.number + 1);
             }
         }
         if let Entry::Skip { session, next: to } = &**entry {
@@ -198,18 +205,18 @@ impl Check {
             next = Some((*session, known));
             told.next.insert(*session, known.unwrap_or(0).max(*to));
         }
-        told.steps.push(Step { regime, hash, program, next });
+        told.steps.push(Step { history_id, hash, program, next });
         wrong.into_iter().for_each(|what| self.fail(what));
-        self.seen.lines += u32::from(matches!(**entry, Entry::Line(_)));
+        self.seen.records += u32::from(matches!(**entry, Entry::Record(_)));
         self.seen.configs += u32::from(matches!(**entry, Entry::Config(_)));
         // Minimal rollback: what lost its place and stands there again was taken back for nothing.
         if self.taken_back.remove(&(id, at)) == Some(now) {
             self.fail(format!("minimal rollback: {id} took {at} back, and has the same there again"));
         }
-        let Some(regime) = regime else { return };
+        let Some(history_id) = history_id else { return };
         let greatest = self.greatest;
-        self.decided_by.entry((regime, at)).or_insert(greatest);
-        let known = self.decided.entry((regime, at)).or_insert_with(|| Arc::clone(entry));
+        self.decided_by.entry((history_id, at)).or_insert(greatest);
+        let known = self.decided.entry((history_id, at)).or_insert_with(|| Arc::clone(entry));
         if known != entry {
             let known = Arc::clone(known);
             self.fail(format!("agreement: {id} decides {entry:?} at {at}, where {known:?} stands"));
@@ -287,15 +294,16 @@ impl Check {
     fn established(&mut self, id: Id, ballot: Ballot<Id>, log: &Log<Id>) {
         self.seen.two_configurations += u32::from(log.undecided_configs() > 0);
         self.greatest = self.greatest.max(Some(ballot));
-        let regimes = accepted_regimes(log);
-        let at_place = |at: u64| regimes.iter().rev().find(|(from, _)| *from <= at).map(|(_, regime)| *regime);
-        let lost = self.decided.iter().filter_map(|((regime, at), entry)| {
-            if at_place(*at) != Some(*regime) {
+        let histories = accepted_histories(log);
+        let at_place =
+            |at: u64| histories.iter().rev().find(|(from, _)| *from <= at).map(|(_, history_id)| *history_id);
+        let lost = self.decided.iter().filter_map(|((history_id, at), entry)| {
+            if at_place(*at) != Some(*history_id) {
                 return None;
             }
             let mine = log.accepted_entry(Index::new(*at)?);
             let gone = mine.is_none() && *at > log.accepted_len();
-            let earlier = self.decided_by.get(&(*regime, *at)).is_some_and(|by| *by < Some(ballot));
+            let earlier = self.decided_by.get(&(*history_id, *at)).is_some_and(|by| *by < Some(ballot));
             (earlier && (gone || mine.is_some_and(|mine| mine != *entry))).then_some(*at)
         });
         if let Some(at) = lost.min() {
@@ -305,19 +313,19 @@ impl Check {
 }
 
 /// The history that begins with an entry.
-pub(crate) fn begins(entry: &Entry<Id>, at: u64) -> Option<Regime<Id>> {
+pub(crate) fn begins(entry: &Entry<Id>, at: u64) -> Option<HistoryId<Id>> {
     match entry {
-        Entry::Config(config) if at == 1 => Some(Regime::founded(config.tie_breaker)),
-        Entry::Config(config) => config.fork.map(|fork| fork.regime),
+        Entry::Config(config) if at == 1 => Some(HistoryId::founded(config.tie_breaker)),
+        Entry::Config(config) => config.fork.map(|fork| fork.history_id),
         _ => None,
     }
 }
 
 /// The histories of an accepted log, each from its first place on.
-fn accepted_regimes(log: &Log<Id>) -> Vec<(u64, Regime<Id>)> {
+fn accepted_histories(log: &Log<Id>) -> Vec<(u64, HistoryId<Id>)> {
     let known = (1..=log.decided()).filter_map(|at| Some((at, log.lineage().at(at)?)));
     let begun = |at: u64| Some((at, begins(&*log.accepted_entry(Index::new(at)?)?, at)?));
-    let mut regimes: Vec<_> = known.chain((log.decided() + 1..=log.accepted_len()).filter_map(begun)).collect();
-    regimes.dedup_by_key(|(_, regime)| *regime);
-    regimes
+    let mut histories: Vec<_> = known.chain((log.decided() + 1..=log.accepted_len()).filter_map(begun)).collect();
+    histories.dedup_by_key(|(_, history_id)| *history_id);
+    histories
 }

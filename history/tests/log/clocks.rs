@@ -1,11 +1,13 @@
-//! Lamport times follow the authors' wall clocks. A wrong clock may spoil the order, but never costs a line.
+//! Lamport times follow the authors' wall clocks. A wrong clock may spoil the order, but never costs a record.
 
 use std::sync::Arc;
 
 use bytes::Bytes;
-use history::{Config, Durable, Entry, History, Limits, LogConfig, MAX_APPLIED_SESSIONS, Message, Pool, Say, Verdict};
+use history::{
+    Config, Durable, Entry, History, Limits, LogConfig, LogRecord, MAX_APPLIED_SESSIONS, Message, Pool, Verdict,
+};
 
-use crate::{line, start};
+use crate::{record, start};
 
 const DAY: u64 = 24 * 3600 * 1000;
 const TODAY: u64 = 20_000 * DAY;
@@ -23,7 +25,7 @@ fn conversations_of_different_days_stay_in_one_piece() {
     });
     let mut later = newcomer(9);
     later.resume([tuesday.clone(), monday.clone()].concat(), start());
-    assert_eq!(Vec::from_iter(later.pool().lines()), [monday, tuesday].concat());
+    assert_eq!(Vec::from_iter(later.pool().records()), [monday, tuesday].concat());
 }
 
 #[test]
@@ -34,12 +36,12 @@ fn an_answer_follows_its_question_and_a_fresh_pool_takes_both_whatever_the_clock
             let mut answerer = newcomer(1);
             answerer.resume(vec![question.clone()], start());
             let answer = say(&mut answerer, answerers_clock);
-            // Like a released one, this pool starts at 0 and reads no clock. The later line reaches it first.
+            // Like a released one, this pool starts at 0 and reads no clock. The later record reaches it first.
             let mut fresh = pool(Limits::default());
-            for line in [&answer, &question] {
-                fresh.handle_message(1, Message::Lines(line.clone().into()), start());
+            for record in [&answer, &question] {
+                fresh.handle_message(1, Message::Records(record.clone().into()), start());
             }
-            assert_eq!(Vec::from_iter(fresh.lines()), [question, answer], "{askers_clock}, {answerers_clock}");
+            assert_eq!(Vec::from_iter(fresh.records()), [question, answer], "{askers_clock}, {answerers_clock}");
         }
     }
 }
@@ -47,42 +49,43 @@ fn an_answer_follows_its_question_and_a_fresh_pool_takes_both_whatever_the_clock
 #[test]
 fn a_session_whose_clock_is_ahead_does_not_raise_a_pools_floor_above_the_present() {
     let mut small = pool(Limits { sessions: 3, ..Limits::default() });
-    let lines = [(1, u64::MAX), (2, TODAY), (3, TODAY + DAY), (4, TODAY + 2 * DAY)];
-    for (session, clock) in lines {
-        let line = say(&mut newcomer(session), clock);
-        small.handle_message(1, Message::Lines(line.clone().into()), start());
-        assert!(small.lines().any(|kept| kept == line), "the line of session {session} is refused");
+    let records = [(1, u64::MAX), (2, TODAY), (3, TODAY + DAY), (4, TODAY + 2 * DAY)];
+    for (session, clock) in records {
+        let record = say(&mut newcomer(session), clock);
+        small.handle_message(1, Message::Records(record.clone().into()), start());
+        assert!(small.records().any(|kept| kept == record), "the line of session {session} is refused");
     }
     assert_eq!(small.sessions(), 3, "two sessions are forgotten");
 }
 
 #[test]
-fn a_line_after_a_restart_is_applied_although_a_clock_that_was_ahead_has_raised_the_logs_floor() {
+fn a_record_after_a_restart_is_applied_although_a_clock_that_was_ahead_has_raised_the_logs_floor() {
     let ahead = say(&mut newcomer(1), u64::MAX);
     let mut entries = vec![Arc::new(Entry::Config(Config { voters: vec![0, 1, 2], tie_breaker: 0, fork: None }))];
     for session in 0..=MAX_APPLIED_SESSIONS as u64 {
-        entries.push(Arc::new(Entry::Line(Say { lamport: ahead.lamport + session, ..line(10 + session, 0) })));
+        entries
+            .push(Arc::new(Entry::Record(LogRecord { lamport: ahead.lamport + session, ..record(10 + session, 0) })));
     }
     let disk = Durable { decided: entries.len() as u64, entries: entries.into(), ..Durable::default() };
-    let session = line(2, 0).id.session;
+    let session = record(2, 0).id.session;
     let mut restarted = History::restore((0, session), Limits::default(), LogConfig::default(), disk, 0, start());
     assert_eq!(restarted.log().applied().floor(), ahead.lamport);
-    let line = say(&mut restarted, TODAY);
-    assert_eq!(restarted.log().applied().verdict(&line), Verdict::Applied);
+    let record = say(&mut restarted, TODAY);
+    assert_eq!(restarted.log().applied().verdict(&record), Verdict::Applied);
 }
 
 fn newcomer(session: u64) -> History<u8> {
-    History::join(0, line(session, 0).id.session, Limits::default(), LogConfig::default(), 0, start())
+    History::join(0, record(session, 0).id.session, Limits::default(), LogConfig::default(), 0, start())
 }
 
 fn pool(limits: Limits) -> Pool<u8> {
-    Pool::new(line(99, 0).id.session, limits, 0, start())
+    Pool::new(record(99, 0).id.session, limits, 0, start())
 }
 
-/// Says a line at a Unix time in milliseconds, and returns it as others get it.
-fn say(author: &mut History<u8>, clock: u64) -> Say {
+/// Says a record at a Unix time in milliseconds, and returns it as others get it.
+fn say(author: &mut History<u8>, clock: u64) -> LogRecord {
     let id = author.say_at(None, Bytes::from_static(b"a line"), clock, start()).expect("there is room");
     // A poll ends the batch.
     while author.poll_event().is_some() {}
-    author.pool().line(id).expect("the pool shows its own line")
+    author.pool().record(id).expect("the pool shows its own line")
 }

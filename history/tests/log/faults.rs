@@ -29,7 +29,7 @@ fn a_group_agrees_after_any_faults() {
     println!(
         "{} runs: {} lines, {} configurations, {} restarts, {} snapshots, {} truncating syncs, {} live in two",
         seen.len(),
-        sum(|seen| seen.lines),
+        sum(|seen| seen.records),
         sum(|seen| seen.configs),
         sum(|seen| seen.restarts),
         sum(|seen| seen.snapshots),
@@ -84,8 +84,8 @@ fn fault(sim: &mut Sim) {
     let id = sim.rng.random_range(0..sim.size());
     match sim.rng.random_range(0..100) {
         0..40 => {
-            let (session, lines) = (sim.rng.random_range(1..5), sim.rng.random_range(1..6));
-            sim.say(session, lines);
+            let (session, records) = (sim.rng.random_range(1..5), sim.rng.random_range(1..6));
+            sim.say(session, records);
         }
         40..52 if sim.is_up(id) => sim.crash(id),
         52..70 => sim.restart(id),

@@ -1,14 +1,14 @@
 //! The promises of a log: through random faults, and when one of its rules is broken.
 
-mod aside;
 mod beginning;
 mod check;
 mod clocks;
+mod divergent_suffix;
 mod faults;
+mod histories;
 mod lost;
 mod mutations;
 mod promises;
-mod regimes;
 mod restoring;
 mod sim;
 mod statements;
@@ -17,19 +17,26 @@ mod succession;
 mod superseded;
 
 use bytes::Bytes;
-use history::{Ballot, Entries, LogMessage, MessageId, Regime, RunningHash, Say, Session, SyncPiece};
+use history::{Ballot, Entries, HistoryId, LogMessage, LogRecord, MessageId, RunningHash, Session, SyncPiece};
 use testkit::start;
 use uuid::Uuid;
 
-fn line(session: u64, number: u64) -> Say {
+fn record(session: u64, number: u64) -> LogRecord {
     let id = MessageId { session: Session::new(Uuid::from_u128(u128::from(session))), number };
-    Say { id, lamport: number + 1, after: None, heads: Vec::new(), body: Bytes::from_static(b"a line"), author: None }
+    LogRecord {
+        id,
+        lamport: number + 1,
+        after: None,
+        heads: Vec::new(),
+        body: Bytes::from_static(b"a line"),
+        author: None,
+    }
 }
 
-/// A leader's log from `start` on: `entries`, in the history `regime`. `hash` is of the entries before them.
+/// A leader's log from `start` on: `entries`, in the history `history_id`. `hash` is of the entries before them.
 fn sync(
     ballot: Ballot<u8>,
-    regime: Regime<u8>,
+    history_id: HistoryId<u8>,
     start: u64,
     hash: RunningHash,
     entries: impl Into<Entries<u8>>,
@@ -38,7 +45,7 @@ fn sync(
     let len = start + entries.len();
     LogMessage::Sync(SyncPiece {
         ballot,
-        regime: Some(regime),
+        history_id: Some(history_id),
         prior: None,
         start,
         hash: Some(hash),

@@ -5,13 +5,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use history::{
-    Beat, Entries, Entry, Index, Log, LogConfig, LogEvent, LogMessage, Prepare, Promise, Standing, SyncPiece,
+    Beat, Entries, Entry, Index, Log, LogConfig, LogEvent, LogMessage, LogStatus, Prepare, Promise, SyncPiece,
 };
 use rand::RngExt;
 
 use crate::check::{Check, Id};
 use crate::sim::{Sim, Tamper};
-use crate::{line, start};
+use crate::{record, start};
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -105,10 +105,10 @@ fn a_quorum_of_the_newest_configuration_only_is_noticed() {
         })?;
         let empty = LogMessage::Promise(Promise {
             ballot: *ballot,
-            chain: log.regime(),
-            regime: log.regime(),
+            decided_history: log.history_id(),
+            history_id: log.history_id(),
             withheld: false,
-            left: None,
+            abandoned: None,
             accepted: None,
             decided: 0,
             len: 0,
@@ -205,7 +205,7 @@ fn a_decision_out_of_order_is_noticed() {
     let mut check = Check::default();
     for at in [1, 3] {
         let index = Index::new(at).expect("not 0");
-        let entry = Arc::new(Entry::Line(line(at, 0)));
+        let entry = Arc::new(Entry::Record(record(at, 0)));
         check.event(0, &log, &LogEvent::Decided { index, piece: entry.into(), applies: false });
     }
     assert!(check.broken.is_some_and(|what| what.starts_with("monotonicity")));
@@ -242,7 +242,7 @@ fn what_was_decided_elsewhere_differently_is_noticed_when_two_meet() {
     sim.pass(2 * SECOND);
     let log = sim.log(0).expect("it is up");
     let hash = log.hash_at(log.decided() - 1).expect("it is kept");
-    let status = LogMessage::Status { standing: Standing { hash, ..log.standing() }, reply: false };
+    let status = LogMessage::Status { log_status: LogStatus { hash, ..log.log_status() }, reply: false };
     sim.deliver(0, 1, status);
     assert!(sim.check.broken.as_ref().is_some_and(|what| what.contains("diverge")));
 }
@@ -255,14 +255,14 @@ fn a_sync_that_would_change_what_is_decided_is_refused() {
     let mut ballot = log.established().expect("it leads");
     ballot.round += 1;
     let other = log.get(Index::FIRST).expect("it is kept");
-    let (decided, regime) = sim.log(1).map_or((0, None), |log| (log.decided(), log.regime()));
+    let (decided, history_id) = sim.log(1).map_or((0, None), |log| (log.decided(), log.history_id()));
     let hash = Some(history::RunningHash::default());
     let entries = vec![other; 1 + usize::try_from(decided).expect("a short log")].into();
     let len = decided + 1;
     sim.deliver(
         0,
         1,
-        LogMessage::Sync(SyncPiece { ballot, regime, prior: None, start: 0, hash, from: 0, entries, len }),
+        LogMessage::Sync(SyncPiece { ballot, history_id, prior: None, start: 0, hash, from: 0, entries, len }),
     );
     let answer = sim.sent.last().map(|(from, to, message)| (*from, *to, message.clone()));
     assert!(matches!(answer, Some((1, 0, LogMessage::Status { .. }))));

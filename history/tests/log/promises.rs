@@ -4,10 +4,10 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use history::{
-    Ballot, Beat, Config, Entries, Entry, Fork, Log, LogConfig, LogMessage, Prepare, Promise, Regime, RunningHash,
+    Ballot, Beat, Config, Entries, Entry, Fork, HistoryId, Log, LogConfig, LogMessage, Prepare, Promise, RunningHash,
 };
 
-use crate::{line, start, sync};
+use crate::{record, start, sync};
 
 type Message = LogMessage<u8>;
 
@@ -28,16 +28,16 @@ fn hash(entries: &Entries<u8>) -> RunningHash {
 }
 
 /// A follower of 0 whose history 0 has begun and which knows that; what it accepted beyond is of a takeover by 1, with
-/// a line.
+/// a record.
 struct Follower {
     log: Log<u8>,
     now: Instant,
-    founded: Regime<u8>,
-    taken_over: Regime<u8>,
+    founded: HistoryId<u8>,
+    taken_over: HistoryId<u8>,
 }
 
 fn follower() -> Follower {
-    let (now, founded) = (start(), Regime::founded(0));
+    let (now, founded) = (start(), HistoryId::founded(0));
     let taken_over = founded.taken_over(1);
     let mut log = Log::new(2, LogConfig::default(), now);
     log.handle_members(&[0, 1, 2, 3], now);
@@ -45,32 +45,32 @@ fn follower() -> Follower {
     log.handle_leader(Some(0), now);
     let begins: Entries<u8> =
         vec![Arc::new(Entry::Config(Config { voters: vec![0, 1, 2], tie_breaker: 0, fork: None }))].into();
-    let first = Ballot { regime: founded, round: 1, peer: 0 };
+    let first = Ballot { history_id: founded, round: 1, peer: 0 };
     log.handle_message(0, sync(first, founded, 0, RunningHash::default(), begins.clone()), now);
-    let beat = Message::Beat(Beat { ballot: first, regime: None, len: 1, decided: 1, sync: true, sure: false });
+    let beat = Message::Beat(Beat { ballot: first, history_id: None, len: 1, decided: 1, sync: true, sure: false });
     log.handle_message(0, beat, now);
-    assert_eq!((log.decided(), log.regime()), (1, Some(founded)));
+    assert_eq!((log.decided(), log.history_id()), (1, Some(founded)));
 
-    let fork = Fork { regime: taken_over, index: 1, hash: hash(&begins) };
+    let fork = Fork { history_id: taken_over, index: 1, hash: hash(&begins) };
     let fork = Entry::Config(Config { voters: vec![1, 2], tie_breaker: 1, fork: Some(fork) });
-    let entries = vec![Arc::new(fork), Arc::new(Entry::Line(line(7, 0)))];
-    let second = Ballot { regime: taken_over, round: 1, peer: 1 };
+    let entries = vec![Arc::new(fork), Arc::new(Entry::Record(record(7, 0)))];
+    let second = Ballot { history_id: taken_over, round: 1, peer: 1 };
     log.handle_message(1, sync(second, founded, 1, hash(&begins), entries), now);
     said(&mut log, now);
-    assert_eq!((log.accepted(), log.decided(), log.regime()), (Some(second), 1, Some(founded)));
+    assert_eq!((log.accepted(), log.decided(), log.history_id()), (Some(second), 1, Some(founded)));
     Follower { log, now, founded, taken_over }
 }
 
 impl Follower {
     /// Its promise to 0, of which the decided and the accepted log are of these histories.
-    fn promise(&mut self, chain: Regime<u8>, regime: Regime<u8>, decided: u64) -> Message {
-        let accepted = Some(Ballot { regime: self.taken_over, round: 1, peer: 1 });
-        let ballot = Ballot { regime: self.taken_over, round: 9, peer: 0 };
+    fn promise(&mut self, chain: HistoryId<u8>, history_id: HistoryId<u8>, decided: u64) -> Message {
+        let accepted = Some(Ballot { history_id: self.taken_over, round: 1, peer: 1 });
+        let ballot = Ballot { history_id: self.taken_over, round: 9, peer: 0 };
         let prepare = Message::Prepare(Prepare {
             ballot,
-            person: false,
-            chain: Some(chain),
-            regime: Some(regime),
+            is_takeover: false,
+            decided_history: Some(chain),
+            history_id: Some(history_id),
             config_index: decided,
             decided,
             len: decided,
@@ -87,14 +87,14 @@ impl Follower {
 fn what_was_accepted_of_a_takeover_is_brought_to_its_leader_by_one_that_does_not_know_it_decided() {
     let mut follower = follower();
     let taken_over = follower.taken_over;
-    let Message::Promise(Promise { withheld, chain, regime, from, entries, .. }) =
+    let Message::Promise(Promise { withheld, decided_history: chain, history_id, from, entries, .. }) =
         follower.promise(taken_over, taken_over, 2)
     else {
         panic!("no promise");
     };
-    assert_eq!((withheld, chain, regime), (false, Some(follower.founded), Some(taken_over)));
+    assert_eq!((withheld, chain, history_id), (false, Some(follower.founded), Some(taken_over)));
     assert_eq!(from + entries.len(), 3, "the line is brought");
-    assert!(matches!(entries.iter().last().as_deref(), Some(Entry::Line(_))));
+    assert!(matches!(entries.iter().last().as_deref(), Some(Entry::Record(_))));
 }
 
 /// The leader goes on in the history that the takeover left: what was accepted of the takeover says nothing there, but
@@ -112,12 +112,12 @@ fn what_was_accepted_of_a_takeover_is_brought_to_a_leader_of_the_history_before(
 #[test]
 fn a_log_that_has_no_place_in_common_with_the_leaders_is_withheld() {
     let mut follower = follower();
-    let apart = Regime::founded(3);
-    let Message::Promise(Promise { withheld, regime, entries, .. }) = follower.promise(apart, apart, 5) else {
+    let apart = HistoryId::founded(3);
+    let Message::Promise(Promise { withheld, history_id, entries, .. }) = follower.promise(apart, apart, 5) else {
         panic!("no promise");
     };
     assert_eq!(
-        (withheld, regime, entries.len()),
+        (withheld, history_id, entries.len()),
         (true, Some(follower.taken_over), 0),
         "its history is told: it never counts there"
     );

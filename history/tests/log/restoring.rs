@@ -6,7 +6,7 @@ use bytes::Bytes;
 use history::{Config, Durable, Entry, History, HistoryEvent, Limits, Log, LogConfig};
 
 use crate::lost::{converse, turn};
-use crate::{line, start};
+use crate::{record, start};
 
 /// Were its vote to count, the third voter could fall behind and jump too, and only one disk would have the state.
 #[test]
@@ -24,7 +24,7 @@ fn its_vote_counts_only_once_it_has_the_state() {
         }
         converse(&mut logs, now);
         logs[restoring].handle_restoring(true, now);
-        assert!(logs[0].propose(line(7, 0).into()));
+        assert!(logs[0].propose(record(7, 0).into()));
         for decided in [1, 2] {
             for _ in 0..4 {
                 now += settings.heartbeat;
@@ -40,7 +40,7 @@ fn its_vote_counts_only_once_it_has_the_state() {
 #[test]
 fn a_leader_that_gets_its_state_reports_at_once_what_its_vote_decides() {
     let (now, settings) = (start(), LogConfig { has_store: true, ..LogConfig::default() });
-    let mut leader = History::found(0, line(7, 0).id.session, Limits::default(), settings, 0, now);
+    let mut leader = History::found(0, record(7, 0).id.session, Limits::default(), settings, 0, now);
     leader.handle_members(&[0], now);
     leader.handle_leader(Some(0), now);
     turn(&mut leader, now);

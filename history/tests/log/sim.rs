@@ -4,14 +4,14 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::{Duration, Instant};
 
 use history::{
-    Batch, Durable, Lesson, Log, LogConfig, LogEvent, LogMessage, Loss, Promise, SyncPiece, Write, hand_over,
+    Batch, CatchUpBatch, Durable, Log, LogConfig, LogEvent, LogMessage, Loss, Promise, SyncPiece, Write, hand_over,
 };
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 use testkit::Queue;
 
 use crate::check::{Check, Id};
-use crate::{line, start};
+use crate::{record, start};
 
 /// The changes to what a peer sends or writes; only a deliberately broken group makes any.
 #[derive(Clone, Copy, Default)]
@@ -137,8 +137,8 @@ impl Sim {
         self.peers[usize::from(id)].slow = millis;
     }
 
-    pub(crate) fn say(&mut self, session: u64, lines: u64) {
-        *self.said.entry(session).or_insert(0) += lines;
+    pub(crate) fn say(&mut self, session: u64, records: u64) {
+        *self.said.entry(session).or_insert(0) += records;
     }
 
     pub(crate) fn rng_session(&mut self) -> u64 {
@@ -355,10 +355,10 @@ impl Sim {
         };
         for (session, said) in &self.said {
             loop {
-                let next = log.next_proposed(line(*session, 0).id.session);
+                let next = log.next_proposed(record(*session, 0).id.session);
                 let in_a_row = next..(*said).min(next + self.rng.random_range(1..4));
-                let lines = Batch::gather(in_a_row.map(|number| line(*session, number))).pop();
-                if !lines.is_some_and(|lines| log.propose(lines)) {
+                let records = Batch::gather(in_a_row.map(|number| record(*session, number))).pop();
+                if !records.is_some_and(|records| log.propose(records)) {
                     break;
                 }
             }
@@ -455,9 +455,9 @@ fn brief(message: &LogMessage<Id>) -> String {
         LogMessage::Promise(Promise { entries, .. })
         | LogMessage::Sync(SyncPiece { entries, .. })
         | LogMessage::Accept { entries, .. }
-        | LogMessage::Learn(Lesson { entries, .. }) => std::mem::take(entries).len(),
+        | LogMessage::Learn(CatchUpBatch { entries, .. }) => std::mem::take(entries).len(),
         _ => 0,
     };
-    let text = format!("{message:?}").replace("Regime ", "").replace("Reverse", "");
+    let text = format!("{message:?}").replace("HistoryId ", "").replace("Reverse", "");
     if count > 0 { format!("{text} and {count} entries") } else { text }
 }

@@ -5,13 +5,13 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use history::{
-    Ballot, Batch, Beat, Config, Durable, Entry, History, HistoryEvent, Lesson, Limits, Log, LogConfig, LogMessage,
-    Loss, Regime, RunningHash, SayError, Session, SyncPiece, TakeoverRefusal,
+    Ballot, Batch, Beat, CatchUpBatch, Config, Durable, Entry, History, HistoryEvent, HistoryId, Limits, Log,
+    LogConfig, LogMessage, Loss, RunningHash, SayError, Session, SyncPiece, TakeoverRefusal,
 };
 use uuid::Uuid;
 
 use crate::sim::Sim;
-use crate::{line, start, sync};
+use crate::{record, start, sync};
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -48,7 +48,7 @@ fn a_group_that_dies_one_by_one_juniors_first_confirms_to_the_last() {
 }
 
 #[test]
-fn a_shrink_does_not_wait_for_the_lines_that_need_it() {
+fn a_shrink_does_not_wait_for_the_records_that_need_it() {
     let mut sim = settled(4);
     sim.crash(2);
     sim.crash(3);
@@ -107,7 +107,7 @@ fn of_two_the_other_cannot_know_when_the_tie_breaker_dies_and_goes_on_after_a_ta
 }
 
 #[test]
-fn after_a_takeover_on_one_side_the_other_gives_its_lines_back_and_follows() {
+fn after_a_takeover_on_one_side_the_other_gives_its_records_back_and_follows() {
     let mut sim = settled(4);
     sim.cut(&[0, 0, 1, 1]);
     sim.pass(10 * SECOND);
@@ -180,25 +180,25 @@ fn what_was_learnt_instead_is_not_acknowledged_to_a_leader_that_was_superseded()
     let mut log = Log::new(1_u8, LogConfig::default(), now);
     log.handle_reachable(0, now);
     log.handle_reachable(2, now);
-    let regime = Regime::founded(0);
-    let ballot = Ballot { regime, round: 1, peer: 0 };
+    let history_id = HistoryId::founded(0);
+    let ballot = Ballot { history_id, round: 1, peer: 0 };
     let config = Arc::new(Entry::Config(Config { voters: vec![0, 1, 2], tie_breaker: 0, fork: None }));
-    let [x, y, z] = [1, 2, 3].map(|session| Arc::new(Entry::Line(line(session, 0))));
+    let [x, y, z] = [1, 2, 3].map(|session| Arc::new(Entry::Record(record(session, 0))));
     let hash = Some(RunningHash::default());
     let entries = vec![Arc::clone(&config), x].into();
     log.handle_message(
         0,
-        LogMessage::Sync(SyncPiece { ballot, regime: None, prior: None, start: 0, hash, from: 0, entries, len: 2 }),
+        LogMessage::Sync(SyncPiece { ballot, history_id: None, prior: None, start: 0, hash, from: 0, entries, len: 2 }),
         now,
     );
     let entries = vec![config, y, Arc::clone(&z)].into();
     log.handle_leader(Some(2), now);
-    log.handle_message(2, LogMessage::Learn(Lesson { regime, from: 0, hash, entries, decided: 3 }), now);
+    log.handle_message(2, LogMessage::Learn(CatchUpBatch { history_id, from: 0, hash, entries, decided: 3 }), now);
     let prior = Some(ballot);
-    let regime = Some(regime);
+    let history_id = Some(history_id);
     let sync = LogMessage::Sync(SyncPiece {
         ballot,
-        regime,
+        history_id,
         prior,
         start: 2,
         hash: None,
@@ -224,8 +224,8 @@ fn an_entry_is_acknowledged_once_and_again_with_the_next_heartbeat() {
     let mut log = Log::new(1_u8, LogConfig::default(), now);
     log.handle_reachable(0, now);
     log.handle_leader(Some(0), now);
-    let regime = Regime::founded(0);
-    let ballot = Ballot { regime, round: 1, peer: 0 };
+    let history_id = HistoryId::founded(0);
+    let ballot = Ballot { history_id, round: 1, peer: 0 };
     let config = Arc::new(Entry::Config(Config { voters: vec![0, 1, 2], tie_breaker: 0, fork: None }));
     let mut acknowledgements = |message| {
         log.handle_message(0, message, now);
@@ -235,8 +235,9 @@ fn an_entry_is_acknowledged_once_and_again_with_the_next_heartbeat() {
         let sent = std::iter::from_fn(|| log.poll_transmit());
         sent.filter(|transmit| matches!(transmit.message, LogMessage::Accepted { len: 1, .. })).count()
     };
-    let beat = LogMessage::Beat(Beat { ballot, regime: Some(regime), len: 1, decided: 1, sync: true, sure: true });
-    assert_eq!(acknowledgements(sync(ballot, regime, 0, RunningHash::default(), vec![config])), 1);
+    let beat =
+        LogMessage::Beat(Beat { ballot, history_id: Some(history_id), len: 1, decided: 1, sync: true, sure: true });
+    assert_eq!(acknowledgements(sync(ballot, history_id, 0, RunningHash::default(), vec![config])), 1);
     assert_eq!(acknowledgements(beat.clone()), 0, "the news of the decision");
     assert_eq!(acknowledgements(beat), 1, "the first one may be lost");
 }
@@ -249,19 +250,24 @@ fn a_voter_that_knows_as_much_as_its_leader_is_synced_from_there_whatever_the_le
     log.handle_members(&[1, 2, 0], now);
     [0, 1].into_iter().for_each(|peer| log.handle_reachable(peer, now));
     log.handle_leader(Some(1), now);
-    let regime = Regime::founded(1);
-    let ballot = Ballot { regime, round: 1, peer: 1 };
+    let history_id = HistoryId::founded(1);
+    let ballot = Ballot { history_id, round: 1, peer: 1 };
     let config = |voters, tie_breaker| Arc::new(Entry::Config(Config { voters, tie_breaker, fork: None }));
-    let line = |number| Arc::new(Entry::Line(line(1, number)));
-    let accepted = vec![config(vec![0, 1, 2], 1), line(0)];
+    let record = |number| Arc::new(Entry::Record(record(1, number)));
+    let accepted = vec![config(vec![0, 1, 2], 1), record(0)];
     let hash = accepted.iter().fold(RunningHash::default(), |hash, entry| hash.then(entry));
-    log.handle_message(1, sync(ballot, regime, 0, RunningHash::default(), accepted), now);
-    let entries = vec![line(1), line(2), config(vec![0, 2], 2), line(3)];
-    let learn =
-        LogMessage::Learn(Lesson { regime, from: 2, hash: Some(hash), entries: entries.clone().into(), decided: 6 });
+    log.handle_message(1, sync(ballot, history_id, 0, RunningHash::default(), accepted), now);
+    let entries = vec![record(1), record(2), config(vec![0, 2], 2), record(3)];
+    let learn = LogMessage::Learn(CatchUpBatch {
+        history_id,
+        from: 2,
+        hash: Some(hash),
+        entries: entries.clone().into(),
+        decided: 6,
+    });
     log.handle_message(
         1,
-        LogMessage::Beat(Beat { ballot, regime: Some(regime), len: 2, decided: 2, sync: true, sure: true }),
+        LogMessage::Beat(Beat { ballot, history_id: Some(history_id), len: 2, decided: 2, sync: true, sure: true }),
         now,
     );
     log.handle_message(1, learn, now);
@@ -282,7 +288,7 @@ fn a_voter_that_knows_as_much_as_its_leader_is_synced_from_there_whatever_the_le
 }
 
 #[test]
-fn a_line_alone_is_confirmed_at_once_and_leaves_the_pool() {
+fn a_record_alone_is_confirmed_at_once_and_leaves_the_pool() {
     let now = start();
     let session = Session::new(Uuid::from_u128(1));
     let mut history = History::found(1_u8, session, Limits::default(), LogConfig::default(), 1, now);
@@ -295,21 +301,21 @@ fn a_line_alone_is_confirmed_at_once_and_leaves_the_pool() {
     }
     events.extend(std::iter::from_fn(|| history.poll_event()));
     let confirmed = events.iter().filter_map(|event| match event {
-        HistoryEvent::Decided { piece, .. } => piece.lines(),
+        HistoryEvent::Decided { piece, .. } => piece.records(),
         _ => None,
     });
-    assert!(confirmed.flat_map(Batch::lines).map(|say| say.id).eq([id]));
-    assert_eq!(history.pool().lines().count(), 0);
+    assert!(confirmed.flat_map(Batch::records).map(|record| record.id).eq([id]));
+    assert_eq!(history.pool().records().count(), 0);
 }
 
-/// A new leader confirms the second line of a session. The first stands in its log, not decided, since the leader
+/// A new leader confirms the second record of a session. The first stands in its log, not decided, since the leader
 /// before proposed it.
 fn must_confirm_the_second(resume: impl FnOnce(&mut History<u8>, Instant)) {
     let now = start();
-    let regime = Regime::founded(1);
-    let ballot = Some(Ballot { regime, round: 1, peer: 1 });
+    let history_id = HistoryId::founded(1);
+    let ballot = Some(Ballot { history_id, round: 1, peer: 1 });
     let config = Arc::new(Entry::Config(Config { voters: vec![1], tie_breaker: 1, fork: None }));
-    let entries = vec![config, Arc::new(Entry::Line(line(5, 0)))].into();
+    let entries = vec![config, Arc::new(Entry::Record(record(5, 0)))].into();
     let durable = Durable { promised: ballot, accepted: ballot, decided: 1, entries, ..Durable::default() };
     let me = (1_u8, Session::new(Uuid::from_u128(1)));
     let mut history = History::restore(me, Limits::default(), LogConfig::default(), durable, 1, now);
@@ -323,15 +329,15 @@ fn must_confirm_the_second(resume: impl FnOnce(&mut History<u8>, Instant)) {
 }
 
 #[test]
-fn a_line_that_follows_one_which_was_proposed_before_is_confirmed() {
-    must_confirm_the_second(|history, now| history.resume(vec![line(5, 0), line(5, 1)], now));
+fn a_record_that_follows_one_which_was_proposed_before_is_confirmed() {
+    must_confirm_the_second(|history, now| history.resume(vec![record(5, 0), record(5, 1)], now));
 }
 
-/// Returns a history in which the first line of a session is confirmed.
-fn after_one_line(now: Instant) -> History<u8> {
+/// Returns a history in which the first record of a session is confirmed.
+fn after_one_record(now: Instant) -> History<u8> {
     let session = Session::new(Uuid::from_u128(2));
     let mut history = History::found(2, session, Limits::default(), LogConfig::default(), 1, now);
-    history.resume(vec![line(5, 0)], now);
+    history.resume(vec![record(5, 0)], now);
     history.handle_members(&[2], now);
     history.handle_leader(Some(2), now);
     while let Some(write) = history.poll_write() {
@@ -341,12 +347,12 @@ fn after_one_line(now: Instant) -> History<u8> {
     history
 }
 
-/// This leader, a newcomer, was told by another that the first line is confirmed, and never had it.
+/// This leader, a newcomer, was told by another that the first record is confirmed, and never had it.
 #[test]
-fn a_line_that_follows_one_which_only_the_log_has_is_confirmed() {
+fn a_record_that_follows_one_which_only_the_log_has_is_confirmed() {
     must_confirm_the_second(|history, now| {
-        history.adopt(after_one_line(now).pool().baseline(), now);
-        history.resume(vec![line(5, 1)], now);
+        history.adopt(after_one_record(now).pool().baseline(), now);
+        history.resume(vec![record(5, 1)], now);
     });
 }
 
@@ -356,11 +362,11 @@ fn stored_chat_after_a_gap_returns_once_the_gap_closes_and_a_write_does_not() {
         let now = start();
         let session = Session::new(Uuid::from_u128(1));
         let mut history = History::join(1_u8, session, Limits::default(), LogConfig::default(), 1, now);
-        history.resume(vec![line(5, 1), line(5, 2)], now);
+        history.resume(vec![record(5, 1), record(5, 2)], now);
         history.repeat_only(is_chat);
         history.handle_timeout(now + 3600 * SECOND);
-        history.adopt(after_one_line(now).pool().baseline(), now + 3600 * SECOND);
-        history.pool().lines().map(|say| say.id.number).collect::<Vec<_>>()
+        history.adopt(after_one_record(now).pool().baseline(), now + 3600 * SECOND);
+        history.pool().records().map(|record| record.id.number).collect::<Vec<_>>()
     };
     assert_eq!(pool_after_the_gap(|_| true), [1, 2]);
     assert!(pool_after_the_gap(|_| false).is_empty());

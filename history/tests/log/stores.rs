@@ -5,11 +5,12 @@ use std::time::Instant;
 
 use bytes::Bytes;
 use history::{
-    Ballot, Config, Durable, Entries, Entry, History, Lesson, Limits, Log, LogConfig, LogMessage, Regime, Session,
+    Ballot, CatchUpBatch, Config, Durable, Entries, Entry, History, HistoryId, Limits, Log, LogConfig, LogMessage,
+    Session,
 };
 use uuid::Uuid;
 
-use crate::{line, start};
+use crate::{record, start};
 
 /// All is written; what is to be read is not there. What is sent.
 fn turn(log: &mut Log<u8>, now: Instant) -> Vec<LogMessage<u8>> {
@@ -27,14 +28,14 @@ fn turn(log: &mut Log<u8>, now: Instant) -> Vec<LogMessage<u8>> {
     }
 }
 
-/// A log that was founded by this peer alone, with so many lines.
-fn founded(me: u8, config: LogConfig, lines: u64, now: Instant) -> Log<u8> {
+/// A log that was founded by this peer alone, with so many records.
+fn founded(me: u8, config: LogConfig, records: u64, now: Instant) -> Log<u8> {
     let mut log = Log::found(me, config, now);
     log.handle_members(&[me], now);
     log.handle_leader(Some(me), now);
     turn(&mut log, now);
-    for number in 0..lines {
-        assert!(log.propose(line(u64::from(me), number).into()));
+    for number in 0..records {
+        assert!(log.propose(record(u64::from(me), number).into()));
         log.handle_timeout(now);
         turn(&mut log, now);
     }
@@ -42,10 +43,10 @@ fn founded(me: u8, config: LogConfig, lines: u64, now: Instant) -> Log<u8> {
 }
 
 fn fetched(log: &mut Log<u8>, by: u8, now: Instant) -> Vec<LogMessage<u8>> {
-    let (regime, hash) = (log.regime().expect("it has a log"), Log::new(by, LogConfig::default(), now).hash());
+    let (history_id, hash) = (log.history_id().expect("it has a log"), Log::new(by, LogConfig::default(), now).hash());
     log.handle_reachable(by, now);
     turn(log, now);
-    log.handle_message(by, LogMessage::Fetch { regime, from: 0, hash }, now);
+    log.handle_message(by, LogMessage::Fetch { history_id, from: 0, hash }, now);
     turn(log, now)
 }
 
@@ -54,9 +55,9 @@ fn what_a_snapshot_stands_for_stays_in_memory_until_that_is_on_disk() {
     let now = start();
     let small = LogConfig { keep_entries: 1, snapshot_entries: 4, has_store: true, ..LogConfig::default() };
     let mut log = founded(1, small, 2, now);
-    assert!(log.propose(line(1, 2).into()));
+    assert!(log.propose(record(1, 2).into()));
     let mut last = 0;
-    // The write that decides the line is followed by that of the snapshot.
+    // The write that decides the record is followed by that of the snapshot.
     while let Some(write) = log.poll_write() {
         assert_eq!(log.first_in_memory(), 1, "after write {last} of a snapshot that is not written");
         last = write.ticket;
@@ -72,7 +73,7 @@ fn heavy_entries_leave_memory_early_if_a_store_has_them() {
     for (has_store, expected) in [(true, 500..600), (false, 800..900)] {
         let mut log = founded(1, LogConfig { has_store, ..LogConfig::default() }, 0, now);
         for number in 0..800 {
-            assert!(log.propose(history::Say { body: body.clone(), ..line(1, number) }.into()));
+            assert!(log.propose(history::LogRecord { body: body.clone(), ..record(1, number) }.into()));
             log.handle_timeout(now);
             turn(&mut log, now);
         }
@@ -111,8 +112,9 @@ fn a_newcomer_goes_on_fetching_at_once_if_the_leader_has_overtaken_another_sourc
     let Some(LogMessage::Learn(whole)) = fetched(&mut source, newcomer, now).pop() else {
         panic!("it sent no entries")
     };
-    let first =
-        |count| LogMessage::Learn(Lesson { entries: whole.entries.iter().take(count).collect(), ..whole.clone() });
+    let first = |count| {
+        LogMessage::Learn(CatchUpBatch { entries: whole.entries.iter().take(count).collect(), ..whole.clone() })
+    };
     let fetches = |log: &mut Log<u8>| {
         let mut starts = Vec::new();
         for message in turn(log, now) {
@@ -145,35 +147,41 @@ fn what_a_store_has_after_some_place_is_not_joined_to_the_log_of_another_history
     let mut log = founded(2, LogConfig::default(), 3, now);
     log.handle_reachable(1, now);
     turn(&mut log, now);
-    let before = (log.regime(), log.decided(), log.hash());
-    let other = Regime::founded(1);
-    let entries = (3..5).map(|number| Arc::new(Entry::Line(line(1, number)))).collect();
-    let learn = LogMessage::Learn(Lesson { regime: other, from: before.1, hash: None, entries, decided: before.1 + 2 });
+    let before = (log.history_id(), log.decided(), log.hash());
+    let other = HistoryId::founded(1);
+    let entries = (3..5).map(|number| Arc::new(Entry::Record(record(1, number)))).collect();
+    let learn = LogMessage::Learn(CatchUpBatch {
+        history_id: other,
+        from: before.1,
+        hash: None,
+        entries,
+        decided: before.1 + 2,
+    });
     log.handle_message(1, learn, now);
     let config = Arc::new(Entry::Config(Config { voters: vec![1], tie_breaker: 1, fork: None }));
-    let whole = vec![config, Arc::new(Entry::Line(line(1, 0)))].into();
+    let whole = vec![config, Arc::new(Entry::Record(record(1, 0)))].into();
     log.handle_message(
         1,
-        LogMessage::Learn(Lesson { regime: other, from: 0, hash: None, entries: whole, decided: 9 }),
+        LogMessage::Learn(CatchUpBatch { history_id: other, from: 0, hash: None, entries: whole, decided: 9 }),
         now,
     );
-    assert_eq!((log.regime(), log.decided(), log.hash()), before);
+    assert_eq!((log.history_id(), log.decided(), log.hash()), before);
 }
 
-/// A member that comes back with a line on its disk that it accepted and did not know to be decided.
+/// A member that comes back with a record on its disk that it accepted and did not know to be decided.
 fn restored(voters: &[u8], now: Instant) -> History<u8> {
     let config = Arc::new(Entry::Config(Config { voters: voters.to_vec(), tie_breaker: 1, fork: None }));
-    let ballot = Some(Ballot { regime: Regime::founded(1), round: 1, peer: 1 });
-    let entries = vec![config, Arc::new(Entry::Line(line(1, 0)))].into();
+    let ballot = Some(Ballot { history_id: HistoryId::founded(1), round: 1, peer: 1 });
+    let entries = vec![config, Arc::new(Entry::Record(record(1, 0)))].into();
     let durable = Durable { promised: ballot, accepted: ballot, decided: 1, entries, ..Durable::default() };
     let (run, limits) = (Session::new(Uuid::from_u128(9)), Limits::default());
     History::restore((1, run), limits, LogConfig::default(), durable, 0, now)
 }
 
 #[test]
-fn a_line_that_was_accepted_and_is_not_known_to_be_decided_waits_after_a_restart() {
+fn a_record_that_was_accepted_and_is_not_known_to_be_decided_waits_after_a_restart() {
     let history = restored(&[1, 2], start());
-    assert!(history.pool().lines().map(|say| say.id).eq([line(1, 0).id]));
+    assert!(history.pool().records().map(|record| record.id).eq([record(1, 0).id]));
     assert_eq!(history.log().decided(), 1);
 }
 
@@ -189,19 +197,19 @@ fn what_was_only_accepted_when_it_was_read_is_not_handed_out_as_decided() {
     let now = start();
     let small = LogConfig { keep_entries: 1, snapshot_entries: 2, has_store: true, ..LogConfig::default() };
     let mut log = founded(1, small, 6, now);
-    let (regime, hash) = (log.regime().expect("it has a log"), Log::new(2_u8, small, now).hash());
+    let (history_id, hash) = (log.history_id().expect("it has a log"), Log::new(2_u8, small, now).hash());
     log.handle_reachable(2, now);
     turn(&mut log, now);
-    log.handle_message(2, LogMessage::Fetch { regime, from: 0, hash }, now);
+    log.handle_message(2, LogMessage::Fetch { history_id, from: 0, hash }, now);
     let (read, before) = (log.poll_read().expect("it is no longer in memory"), log.decided());
-    assert!(log.propose(line(1, 6).into()));
+    assert!(log.propose(record(1, 6).into()));
     log.handle_timeout(now);
     turn(&mut log, now);
     assert_eq!(log.decided(), before + 1);
     let note = Arc::new(Entry::Note { tag: 1, body: Bytes::new() });
     log.handle_read(read, vec![note; log.decided() as usize].into(), now);
     let taught = turn(&mut log, now).into_iter().find_map(|message| match message {
-        LogMessage::Learn(Lesson { entries, .. }) => Some(entries.len()),
+        LogMessage::Learn(CatchUpBatch { entries, .. }) => Some(entries.len()),
         _ => None,
     });
     assert_eq!(taught, Some(before));

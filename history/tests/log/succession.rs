@@ -54,7 +54,7 @@ fn of_two_the_tie_breaker_goes_on_and_the_other_votes_again() {
 }
 
 #[test]
-fn three_go_on_after_one_takeover_and_no_confirmed_line_moves() {
+fn three_go_on_after_one_takeover_and_no_confirmed_record_moves() {
     let mut sim = settled(3);
     let before = sim.log(0).map(|log| log.decided());
     rename_all(&mut sim);

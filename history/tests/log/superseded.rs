@@ -8,16 +8,16 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use history::{
-    Applied, Ballot, Config, Durable, Entries, Entry, Fork, Index, Lesson, Log, LogConfig, LogMessage, Promise, Regime,
-    RunningHash, Say, Snapshot,
+    Applied, Ballot, CatchUpBatch, Config, Durable, Entries, Entry, Fork, HistoryId, Index, Log, LogConfig, LogMessage,
+    LogRecord, Promise, RunningHash, Snapshot,
 };
 
 use crate::lost::converse_but;
-use crate::{line, start};
+use crate::{record, start};
 
-const REGIME: Regime<u8> = Regime::founded(3);
+const HISTORY_ID: HistoryId<u8> = HistoryId::founded(3);
 
-/// The length of the decided log: a configuration, and lines of the session [`CHOSEN`].
+/// The length of the decided log: a configuration, and records of the session [`CHOSEN`].
 const DECIDED: u64 = 9;
 const CHOSEN: u64 = 8;
 const STALE: u64 = 7;
@@ -26,10 +26,10 @@ fn voters() -> Config<u8> {
     Config { voters: vec![3, 4, 5], tie_breaker: 3, fork: None }
 }
 
-/// Returns a log of `len` entries: the configuration, and lines of one session.
+/// Returns a log of `len` entries: the configuration, and records of one session.
 fn log_of(session: u64, len: u64) -> Vec<Arc<Entry<u8>>> {
-    let lines = (0..len - 1).map(|number| Entry::Line(line(session, number)));
-    [Entry::Config(voters())].into_iter().chain(lines).map(Arc::new).collect()
+    let records = (0..len - 1).map(|number| Entry::Record(record(session, number)));
+    [Entry::Config(voters())].into_iter().chain(records).map(Arc::new).collect()
 }
 
 fn hash_of(log: &[Arc<Entry<u8>>]) -> RunningHash {
@@ -38,14 +38,14 @@ fn hash_of(log: &[Arc<Entry<u8>>]) -> RunningHash {
 
 /// Returns the disk of a voter that accepted a log long ago, and has heard of no decision.
 fn behind(session: u64, len: u64) -> Durable<u8> {
-    let accepted = Some(Ballot { regime: REGIME, round: 1, peer: 5 });
+    let accepted = Some(Ballot { history_id: HISTORY_ID, round: 1, peer: 5 });
     Durable { promised: accepted, accepted, decided: 1, entries: log_of(session, len).into(), ..Durable::default() }
 }
 
 /// Returns the disk of a voter that accepted a stale log, and set it aside when it learnt the decided one.
-fn aside(len: u64) -> Durable<u8> {
-    let (entries, aside) = (log_of(CHOSEN, DECIDED).into(), log_of(STALE, len).split_off(1).into());
-    Durable { decided: DECIDED, entries, fork: Some(1), aside, ..behind(STALE, len) }
+fn divergent_suffix(len: u64) -> Durable<u8> {
+    let (entries, divergent_suffix) = (log_of(CHOSEN, DECIDED).into(), log_of(STALE, len).split_off(1).into());
+    Durable { decided: DECIDED, entries, fork: Some(1), divergent_suffix, ..behind(STALE, len) }
 }
 
 /// Returns the disk of a voter that has jumped to a snapshot of a decided log.
@@ -56,7 +56,7 @@ fn jumped_to(decided: &[Arc<Entry<u8>>]) -> Durable<u8> {
     let log = Log::restore(0, LogConfig::default(), whole, start());
     let (config_index, config) = log.config().map(|(at, config)| (at, config.clone())).expect("a log has voters");
     let (hash, lineage, state) = (log.hash(), log.lineage().clone(), Bytes::new());
-    let promised = lineage.regime().map(|regime| Ballot { regime, round: 2, peer: 5 });
+    let promised = lineage.history_id().map(|history_id| Ballot { history_id, round: 2, peer: 5 });
     let snapshot = Snapshot { index, hash, lineage, config, config_index, applied, state };
     Durable { promised, decided: index, base: index, start: Some(snapshot.into()), ..Durable::default() }
 }
@@ -66,7 +66,7 @@ fn jumped() -> Durable<u8> {
 }
 
 /// Loses decided entries during the first heartbeats, so the promises arrive before their senders have caught up.
-fn early_lessons(beat: u32, sent: &LogMessage<u8>) -> bool {
+fn early_catch_up_batches(beat: u32, sent: &LogMessage<u8>) -> bool {
     beat < 3 && matches!(sent, LogMessage::Learn(_) | LogMessage::Snapshot(_))
 }
 
@@ -88,7 +88,7 @@ fn led_by_3(disks: Vec<Durable<u8>>, is_lost: impl Fn(u32, &LogMessage<u8>) -> b
     logs
 }
 
-/// Asserts that all have decided a log, and no other line.
+/// Asserts that all have decided a log, and no other record.
 fn assert_decided(logs: &[Log<u8>], chosen: &[Arc<Entry<u8>>]) {
     let len = chosen.len() as u64;
     for log in logs {
@@ -100,7 +100,7 @@ fn assert_decided(logs: &[Log<u8>], chosen: &[Arc<Entry<u8>>]) {
 }
 
 fn assert_both_decide(len: u64, disks: [Durable<u8>; 2]) {
-    assert_decided(&led_by_3(disks.into(), early_lessons), &log_of(CHOSEN, len));
+    assert_decided(&led_by_3(disks.into(), early_catch_up_batches), &log_of(CHOSEN, len));
 }
 
 #[test]
@@ -118,33 +118,33 @@ fn entries_that_may_be_chosen_are_kept_though_their_log_begins_before_the_leader
 /// The voter may be one of the majority that has these entries, and a jump would delete them from its disk.
 #[test]
 fn a_voter_that_has_accepted_all_entries_of_a_snapshot_does_not_jump() {
-    for (len, leaps) in [(DECIDED - 1, 1), (DECIDED, 0), (DECIDED + 4, 0)] {
+    for (len, snapshot_installs) in [(DECIDED - 1, 1), (DECIDED, 0), (DECIDED + 4, 0)] {
         let logs = led_by_3(vec![jumped(), behind(CHOSEN, len)], |beat, sent| {
             beat < 3 && matches!(sent, LogMessage::Prepare(_))
         });
         assert_decided(&logs, &log_of(CHOSEN, len.max(DECIDED)));
-        assert_eq!(logs[1].leaps(), leaps, "with {len} entries");
+        assert_eq!(logs[1].snapshot_installs(), snapshot_installs, "with {len} entries");
     }
 }
 
 #[test]
 fn a_log_that_its_voter_has_set_aside_is_not_continued() {
-    assert_both_decide(DECIDED, [jumped(), aside(DECIDED + 4)]);
+    assert_both_decide(DECIDED, [jumped(), divergent_suffix(DECIDED + 4)]);
 }
 
 #[test]
 fn a_leader_that_has_set_its_own_log_aside_leads_without_it() {
-    assert_both_decide(DECIDED, [aside(DECIDED + 4), jumped()]);
+    assert_both_decide(DECIDED, [divergent_suffix(DECIDED + 4), jumped()]);
 }
 
 /// Returns the log of a takeover that forks after the first entry, and the disk of a voter that has accepted `len`
 /// entries of it and heard of no decision.
 fn taken_over(len: u64) -> (Vec<Arc<Entry<u8>>>, Durable<u8>) {
-    let (regime, mut chosen) = (REGIME.taken_over(5), log_of(CHOSEN, DECIDED + 4));
-    let fork = Some(Fork { regime, index: 1, hash: hash_of(&chosen[..1]) });
+    let (history_id, mut chosen) = (HISTORY_ID.taken_over(5), log_of(CHOSEN, DECIDED + 4));
+    let fork = Some(Fork { history_id, index: 1, hash: hash_of(&chosen[..1]) });
     chosen.insert(1, Entry::Config(Config { fork, ..voters() }).into());
-    let (accepted, entries) = (Some(Ballot { regime, round: 1, peer: 5 }), chosen[..len as usize].to_vec().into());
-    (chosen, Durable { promised: accepted, accepted, left: accepted, decided: 1, entries, ..Durable::default() })
+    let (accepted, entries) = (Some(Ballot { history_id, round: 1, peer: 5 }), chosen[..len as usize].to_vec().into());
+    (chosen, Durable { promised: accepted, accepted, abandoned: accepted, decided: 1, entries, ..Durable::default() })
 }
 
 /// Entries that are read from a disk come without a running hash.
@@ -154,8 +154,8 @@ fn a_voter_that_has_accepted_a_takeover_learns_it_from_a_disk() {
     let mut log = Log::restore(4, LogConfig::default(), behind, now);
     log.handle_reachable(3, now);
     log.handle_leader(Some(3), now);
-    let (regime, decided, entries) = (REGIME.taken_over(5), chosen.len() as u64, chosen[1..].to_vec().into());
-    log.handle_message(3, LogMessage::Learn(Lesson { regime, from: 1, hash: None, entries, decided }), now);
+    let (history_id, decided, entries) = (HISTORY_ID.taken_over(5), chosen.len() as u64, chosen[1..].to_vec().into());
+    log.handle_message(3, LogMessage::Learn(CatchUpBatch { history_id, from: 1, hash: None, entries, decided }), now);
     assert_decided(&[log], &chosen);
 }
 
@@ -188,14 +188,14 @@ fn a_voter_that_has_accepted_a_takeover_catches_up_from_a_snapshot_and_still_cou
 #[test]
 fn entries_that_may_be_chosen_are_kept_though_their_voter_still_follows_the_history_before() {
     let (chosen, behind) = taken_over(DECIDED + 5);
-    let (entries, aside) = (log_of(STALE, 4).into(), chosen[1..].to_vec().into());
-    let elsewhere = Durable { decided: 4, entries, fork: Some(1), aside, ..behind.clone() };
+    let (entries, divergent_suffix) = (log_of(STALE, 4).into(), chosen[1..].to_vec().into());
+    let elsewhere = Durable { decided: 4, entries, fork: Some(1), divergent_suffix, ..behind.clone() };
     let without_ballot = jumped_to(&chosen[..DECIDED as usize]);
-    let (accepted, left, aside) = (behind.accepted, behind.left, chosen[1..2].to_vec().into());
-    let with_ballot = Durable { accepted, left, fork: Some(1), aside, ..without_ballot.clone() };
+    let (accepted, left, divergent_suffix) = (behind.accepted, behind.abandoned, chosen[1..2].to_vec().into());
+    let with_ballot = Durable { accepted, abandoned: left, fork: Some(1), divergent_suffix, ..without_ballot.clone() };
     for three in [without_ballot, with_ballot] {
-        assert_decided(&led_by_3(vec![three.clone(), behind.clone()], early_lessons), &chosen);
-        let logs = led_by_3(vec![three, elsewhere.clone()], early_lessons);
+        assert_decided(&led_by_3(vec![three.clone(), behind.clone()], early_catch_up_batches), &chosen);
+        let logs = led_by_3(vec![three, elsewhere.clone()], early_catch_up_batches);
         let kept = (DECIDED + 1..=chosen.len() as u64).filter_map(|at| logs[0].accepted_entry(Index::new(at)?));
         assert_eq!(kept.collect::<Vec<_>>(), chosen[DECIDED as usize..]);
     }
@@ -235,7 +235,8 @@ fn a_voter_of_a_takeover_still_counts_after_a_snapshot_of_its_own() {
 
 #[test]
 fn a_voter_that_jumps_amid_its_promise_keeps_nobody_from_leading() {
-    let long = |number| Arc::new(Entry::Line(Say { body: vec![b'x'; 60_000].into(), ..line(CHOSEN, number) }));
+    let long =
+        |number| Arc::new(Entry::Record(LogRecord { body: vec![b'x'; 60_000].into(), ..record(CHOSEN, number) }));
     let chosen: Vec<_> = log_of(CHOSEN, 1).into_iter().chain((0..DECIDED).map(long)).collect();
     let four = Durable { entries: chosen.clone().into(), ..behind(CHOSEN, 1) };
     let is_lost = |beat, sent: &_| beat < 3 && matches!(sent, LogMessage::More { .. });
@@ -250,13 +251,14 @@ fn the_voters_of_a_stale_log_need_not_promise() {
     stale.push(config(&[4, 5, 6, 7]));
     let three = Durable { decided: chosen.len() as u64, entries: chosen.clone().into(), ..Durable::default() };
     let four = Durable { decided: 2, entries: stale.into(), ..behind(STALE, 1) };
-    assert_decided(&led_by_3(vec![three, four, jumped_to(&chosen)], early_lessons), &chosen);
+    assert_decided(&led_by_3(vec![three, four, jumped_to(&chosen)], early_catch_up_batches), &chosen);
 }
 
 /// Lets 3 prepare, loses its request for the rest of 4's promise, and answers that with what `answer` makes of the
 /// first piece. Asserts that 3 begins again under a greater ballot.
 fn assert_prepares_again(answer: impl Fn(Promise<u8>) -> LogMessage<u8>) {
-    let long = |number| Arc::new(Entry::Line(Say { body: vec![b'x'; 60_000].into(), ..line(CHOSEN, number) }));
+    let long =
+        |number| Arc::new(Entry::Record(LogRecord { body: vec![b'x'; 60_000].into(), ..record(CHOSEN, number) }));
     let entries = log_of(CHOSEN, 1).into_iter().chain((0..DECIDED).map(long)).collect();
     let (now, disks) = (start(), [(3, behind(CHOSEN, 1)), (4, Durable { entries, ..behind(CHOSEN, 1) })]);
     let mut logs = disks.map(|(id, disk)| Log::restore(id, LogConfig::default(), disk, now));
@@ -283,7 +285,7 @@ fn assert_prepares_again(answer: impl Fn(Promise<u8>) -> LogMessage<u8>) {
 
 #[test]
 fn a_promise_whose_rest_was_trimmed_is_asked_for_again() {
-    assert_prepares_again(|_| LogMessage::Stale { chain: REGIME, decided: 1 });
+    assert_prepares_again(|_| LogMessage::Stale { decided_history: HISTORY_ID, decided: 1 });
 }
 
 #[test]
@@ -294,7 +296,7 @@ fn a_promise_whose_voter_forgets_its_ballot_midway_is_asked_for_again() {
 /// Voters 4 and 5 have decided that 3 and 4 vote. That lets 3 lead alone, and it hears so from 6, which has no vote.
 #[test]
 fn the_ballot_that_changed_the_voters_travels_with_the_change_through_a_restart() {
-    let ballot = Some(Ballot { regime: REGIME, round: 9, peer: 5 });
+    let ballot = Some(Ballot { history_id: HISTORY_ID, round: 9, peer: 5 });
     let mut decided = log_of(CHOSEN, 2);
     decided.push(Entry::Config(Config { voters: vec![3, 4], ..voters() }).into());
     let informed = Durable { decided: 3, entries: decided.into(), ..behind(CHOSEN, 2) };

@@ -1,6 +1,6 @@
 //! Each rule broken, one at a time: what peers send is changed on its way. Nothing in the crate can be switched off.
 
-use history::{Ballot, Beat, Lesson, Log, LogMessage, Prepare, Promise, Regime, SyncPiece};
+use history::{Ballot, Beat, CatchUpBatch, HistoryId, Log, LogMessage, Prepare, Promise, SyncPiece};
 
 use crate::group::Id;
 
@@ -31,9 +31,9 @@ pub(crate) enum Rule {
 }
 
 /// A ballot above another, of a leader that there is not.
-pub(crate) fn above(promised: Option<Ballot<Id>>, regime: Regime<Id>, peer: Id) -> Ballot<Id> {
-    let highest = promised.map_or(regime, |promised| promised.regime.max(regime));
-    Ballot { regime: highest, round: promised.map_or(1, |promised| promised.round + 1), peer }
+pub(crate) fn above(promised: Option<Ballot<Id>>, history_id: HistoryId<Id>, peer: Id) -> Ballot<Id> {
+    let highest = promised.map_or(history_id, |promised| promised.history_id.max(history_id));
+    Ballot { history_id: highest, round: promised.map_or(1, |promised| promised.round + 1), peer }
 }
 
 impl Rule {
@@ -41,31 +41,45 @@ impl Rule {
     pub(crate) fn change(self, log: &Log<Id>, mut message: LogMessage<Id>) -> Option<LogMessage<Id>> {
         match (self, &mut message) {
             (Self::SureAtOnce, LogMessage::Beat(Beat { sure, .. })) => *sure = true,
-            (Self::CountsLeft, LogMessage::Promise(Promise { left, .. })) => *left = None,
-            (Self::CountsWithheld, LogMessage::Promise(Promise { withheld, left, accepted, regime, .. }))
-                if *withheld =>
-            {
-                (*withheld, *left, *accepted, *regime) = (false, None, None, None);
+            (Self::CountsLeft, LogMessage::Promise(Promise { abandoned: left, .. })) => *left = None,
+            (
+                Self::CountsWithheld,
+                LogMessage::Promise(Promise { withheld, abandoned: left, accepted, history_id, .. }),
+            ) if *withheld => {
+                (*withheld, *left, *accepted, *history_id) = (false, None, None, None);
             }
             (
                 Self::ForgetsAccepted,
-                LogMessage::Promise(Promise { chain, regime, accepted, len, from, decided, entries, .. }),
-            ) if chain != regime => {
-                (*regime, *accepted, *len) = (*chain, None, *decided);
+                LogMessage::Promise(Promise {
+                    decided_history: chain,
+                    history_id,
+                    accepted,
+                    len,
+                    from,
+                    decided,
+                    entries,
+                    ..
+                }),
+            ) if chain != history_id => {
+                (*history_id, *accepted, *len) = (*chain, None, *decided);
                 *from = (*from).min(*decided);
                 entries.truncate(0);
             }
-            (Self::NamedByAccepted, LogMessage::Beat(Beat { regime, .. })) => *regime = accepted(log),
-            (Self::NamedByAccepted, LogMessage::Sync(SyncPiece { regime, .. })) => *regime = accepted(log),
-            (Self::NamedByAccepted, LogMessage::Learn(Lesson { regime, .. })) => *regime = accepted(log)?,
-            (Self::NamedByAccepted, LogMessage::Promise(Promise { chain, regime, .. })) => *chain = *regime,
-            (Self::NamedByAccepted, LogMessage::Prepare(Prepare { chain, regime, .. })) => *chain = *regime,
-            (Self::RanksByAge, LogMessage::Status { standing, .. }) => {
-                if let (Some(config), Some(regime)) = (&mut standing.config, standing.lineage.regime()) {
+            (Self::NamedByAccepted, LogMessage::Beat(Beat { history_id, .. })) => *history_id = accepted(log),
+            (Self::NamedByAccepted, LogMessage::Sync(SyncPiece { history_id, .. })) => *history_id = accepted(log),
+            (Self::NamedByAccepted, LogMessage::Learn(CatchUpBatch { history_id, .. })) => *history_id = accepted(log)?,
+            (Self::NamedByAccepted, LogMessage::Promise(Promise { decided_history: chain, history_id, .. })) => {
+                *chain = *history_id
+            }
+            (Self::NamedByAccepted, LogMessage::Prepare(Prepare { decided_history: chain, history_id, .. })) => {
+                *chain = *history_id
+            }
+            (Self::RanksByAge, LogMessage::Status { log_status, .. }) => {
+                if let (Some(config), Some(history_id)) = (&mut log_status.config, log_status.lineage.history_id()) {
                     config.voters = vec![log.me()];
                     config.tie_breaker = log.me();
-                    standing.proposed.clear();
-                    standing.decided = u64::from(u8::MAX - regime.by.0);
+                    log_status.proposed.clear();
+                    log_status.decided = u64::from(u8::MAX - history_id.by.0);
                 }
             }
             _ => {}
@@ -75,11 +89,11 @@ impl Rule {
 }
 
 /// The history of what a log has accepted.
-fn accepted(log: &Log<Id>) -> Option<Regime<Id>> {
+fn accepted(log: &Log<Id>) -> Option<HistoryId<Id>> {
     let at = |at| history::Index::new(at).and_then(|at| log.accepted_entry(at));
     let begun = (log.decided() + 1..=log.accepted_len()).rev().filter_map(at).find_map(|entry| match &*entry {
-        history::Entry::Config(config) => config.fork.map(|fork| fork.regime),
+        history::Entry::Config(config) => config.fork.map(|fork| fork.history_id),
         _ => None,
     });
-    begun.or(log.regime())
+    begun.or(log.history_id())
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use history::{Ballot, Entry, Index, Log, Regime, RunningHash};
+use history::{Ballot, Entry, HistoryId, Index, Log, RunningHash};
 
 use crate::group::Id;
 
@@ -22,8 +22,8 @@ pub(crate) enum Seen {
     HandedOver,
     /// A promise kept its log back, and its leader established.
     Withheld,
-    /// A line is decided in a history after another gave way to it.
-    LineAfter,
+    /// A record is decided in a history after another gave way to it.
+    RecordAfter,
     /// One history was established again after another had begun.
     OldAgain,
 }
@@ -36,7 +36,7 @@ impl Seen {
         ("a promise of one that left its history counts", Self::LeftCounted),
         ("the lead is handed over", Self::HandedOver),
         ("a promise keeps its log back", Self::Withheld),
-        ("a line is decided after a history was given up", Self::LineAfter),
+        ("a line is decided after a history was given up", Self::RecordAfter),
         ("the history before a takeover is established again", Self::OldAgain),
     ];
 }
@@ -44,7 +44,7 @@ impl Seen {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Facts {
     /// The decision in each history at each place, and its ballot.
-    decided: BTreeMap<(Regime<Id>, u64), Decided>,
+    decided: BTreeMap<(HistoryId<Id>, u64), Decided>,
     /// Each ballot under which somebody led.
     ballots: BTreeSet<Ballot<Id>>,
     /// The places that each peer took back, and for which history, until something stands there again or it leaves that
@@ -63,11 +63,11 @@ struct Decided {
 }
 
 /// The hash that stood at a place, and the history for which it was given up.
-type TakenBack = (RunningHash, Option<Regime<Id>>);
+type TakenBack = (RunningHash, Option<HistoryId<Id>>);
 
 /// The state of a log before something happened to it.
 pub(crate) struct Before {
-    regime: Option<Regime<Id>>,
+    history_id: Option<HistoryId<Id>>,
     hashes: Vec<RunningHash>,
     pub(crate) established: Option<Ballot<Id>>,
 }
@@ -75,7 +75,7 @@ pub(crate) struct Before {
 impl Before {
     pub(crate) fn of(log: &Log<Id>) -> Self {
         let hashes = (1..=log.decided()).filter_map(|at| log.hash_at(at)).collect();
-        Self { regime: log.regime(), hashes, established: log.established() }
+        Self { history_id: log.history_id(), hashes, established: log.established() }
     }
 }
 
@@ -94,16 +94,16 @@ impl Facts {
     /// comes back with what it carries alone. Minimal rollback: nothing is taken back that stands there again.
     pub(crate) fn decided(&mut self, id: Id, log: &Log<Id>, before: &Before, index: Index, entry: Arc<Entry<Id>>) {
         let at = index.number();
-        let regime = log.lineage().at(at).or(before.regime);
+        let history_id = log.lineage().at(at).or(before.history_id);
         if let (Some(lost), Some(now)) = (self.taken_back.remove(&(id, at)), log.hash_at(at))
-            && lost == (now, log.regime())
+            && lost == (now, log.history_id())
         {
             self.fail("minimal rollback: a place was taken back, and has the same again");
         }
-        let Some(regime) = regime else { return };
+        let Some(history_id) = history_id else { return };
         let alone = log.accepted().filter(|_| self.begins == Some(id));
         let by = log.established().or(before.established).or(alone);
-        match self.decided.get(&(regime, at)) {
+        match self.decided.get(&(history_id, at)) {
             Some(known) if known.entry != entry => self.fail("agreement: two of one history decide differently"),
             Some(_) => {}
             None if by.is_none() && at > 1 => self.fail("agreement: a follower decides by itself"),
@@ -111,10 +111,10 @@ impl Facts {
                 if matches!(&*entry, Entry::Config(config) if config.fork.is_some()) {
                     self.seen.insert(Seen::TakenOver);
                 }
-                if matches!(&*entry, Entry::Line(_)) && self.seen.contains(&Seen::GivenUp) {
-                    self.seen.insert(Seen::LineAfter);
+                if matches!(&*entry, Entry::Record(_)) && self.seen.contains(&Seen::GivenUp) {
+                    self.seen.insert(Seen::RecordAfter);
                 }
-                self.decided.insert((regime, at), Decided { entry, by });
+                self.decided.insert((history_id, at), Decided { entry, by });
             }
         }
     }
@@ -123,21 +123,22 @@ impl Facts {
     pub(crate) fn undecided(&mut self, id: Id, log: &Log<Id>, before: &Before, index: Index) {
         let at = index.number();
         self.seen.insert(Seen::TakenBack);
-        if log.regime() == before.regime {
+        if log.history_id() == before.history_id {
             self.fail("stable confirmation: a place is taken back in the history that it stands in");
         }
         let hash = usize::try_from(at - 1).ok().and_then(|at| before.hashes.get(at));
-        self.taken_back.extend(hash.map(|hash| ((id, at), (*hash, log.regime()))));
+        self.taken_back.extend(hash.map(|hash| ((id, at), (*hash, log.history_id()))));
     }
 
     /// Stable confirmation: without a takeover and with one foundation nothing is ever taken back.
     pub(crate) fn settled(&mut self, id: Id, log: &Log<Id>, before: &Before, takeovers: u8) {
         self.begins = None;
-        if before.regime.is_some() && log.regime() != before.regime {
+        if before.history_id.is_some() && log.history_id() != before.history_id {
             self.seen.insert(Seen::GivenUp);
-            self.taken_back.retain(|(peer, _), (_, to)| *peer != id || *to == log.regime());
+            self.taken_back.retain(|(peer, _), (_, to)| *peer != id || *to == log.history_id());
         }
-        let foundations = self.decided.keys().filter(|(regime, _)| regime.number == 0).map(|(regime, _)| regime);
+        let foundations =
+            self.decided.keys().filter(|(history_id, _)| history_id.number == 0).map(|(history_id, _)| history_id);
         let is_one = foundations.collect::<BTreeSet<_>>().len() < 2;
         if is_one && takeovers == 0 && self.seen.contains(&Seen::TakenBack) {
             self.fail("stable confirmation: a place is taken back where nothing met and nobody took over");
@@ -153,36 +154,37 @@ impl Facts {
         if !self.ballots.insert(ballot) {
             self.fail("a ballot has two leaders");
         }
-        let regimes = accepted_regimes(log);
-        let at_place = |at: u64| regimes.iter().rev().find(|(from, _)| *from <= at).map(|(_, regime)| *regime);
-        let lacks = self.decided.iter().any(|((regime, at), decided)| {
+        let histories = accepted_histories(log);
+        let at_place =
+            |at: u64| histories.iter().rev().find(|(from, _)| *from <= at).map(|(_, history_id)| *history_id);
+        let lacks = self.decided.iter().any(|((history_id, at), decided)| {
             let has = Index::new(*at).and_then(|at| log.accepted_entry(at)).as_ref() == Some(&decided.entry);
-            at_place(*at) == Some(*regime) && decided.by < Some(ballot) && !has
+            at_place(*at) == Some(*history_id) && decided.by < Some(ballot) && !has
         });
         if lacks {
             self.fail("leader completeness: a leader lacks what was decided in its history");
         }
-        let mine = regimes.last().map(|(_, regime)| *regime);
-        if self.decided.keys().any(|(regime, _)| Some(*regime) > mine && self.seen.contains(&Seen::TakenOver)) {
+        let mine = histories.last().map(|(_, history_id)| *history_id);
+        if self.decided.keys().any(|(history_id, _)| Some(*history_id) > mine && self.seen.contains(&Seen::TakenOver)) {
             self.seen.insert(Seen::OldAgain);
         }
     }
 }
 
 /// The history of an accepted log.
-pub(crate) fn accepted_regime(log: &Log<Id>) -> Option<Regime<Id>> {
-    accepted_regimes(log).last().map(|(_, regime)| *regime)
+pub(crate) fn accepted_history(log: &Log<Id>) -> Option<HistoryId<Id>> {
+    accepted_histories(log).last().map(|(_, history_id)| *history_id)
 }
 
 /// The histories of an accepted log, each from its first place on.
-fn accepted_regimes(log: &Log<Id>) -> Vec<(u64, Regime<Id>)> {
+fn accepted_histories(log: &Log<Id>) -> Vec<(u64, HistoryId<Id>)> {
     let known = (1..=log.decided()).filter_map(|at| Some((at, log.lineage().at(at)?)));
     let begins = |at: u64| match &*log.accepted_entry(Index::new(at)?)? {
-        Entry::Config(config) if at == 1 => Some((at, Regime::founded(config.tie_breaker))),
-        Entry::Config(config) => config.fork.map(|fork| (at, fork.regime)),
+        Entry::Config(config) if at == 1 => Some((at, HistoryId::founded(config.tie_breaker))),
+        Entry::Config(config) => config.fork.map(|fork| (at, fork.history_id)),
         _ => None,
     };
-    let mut regimes: Vec<_> = known.chain((log.decided() + 1..=log.accepted_len()).filter_map(begins)).collect();
-    regimes.dedup_by_key(|(_, regime)| *regime);
-    regimes
+    let mut histories: Vec<_> = known.chain((log.decided() + 1..=log.accepted_len()).filter_map(begins)).collect();
+    histories.dedup_by_key(|(_, history_id)| *history_id);
+    histories
 }

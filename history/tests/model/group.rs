@@ -6,7 +6,7 @@ use std::time::Instant;
 
 use bytes::Bytes;
 use history::{
-    Ballot, Durable, Entry, Index, Log, LogConfig, LogEvent, LogMessage, LogTransmit, Loss, MessageId, Op, Say,
+    Ballot, Durable, Entry, Index, Log, LogConfig, LogEvent, LogMessage, LogRecord, LogTransmit, Loss, MessageId, Op,
     Session, Write,
 };
 use stateright::{Model, Property};
@@ -24,7 +24,7 @@ pub(crate) struct Group {
     pub(crate) size: Id,
     pub(crate) crashes: u8,
     pub(crate) elections: u8,
-    pub(crate) lines: u8,
+    pub(crate) records: u8,
     pub(crate) deadlines: u8,
     /// True if peers take their writes for durable before they are.
     pub(crate) no_fsync: bool,
@@ -43,7 +43,7 @@ pub(crate) enum Action {
     Restart(Id),
     /// The election names this one, at everybody.
     Elect(Id),
-    /// This one's pool has a line more, and it leads.
+    /// This one's pool has a record more, and it leads.
     Say(Id),
 }
 
@@ -81,14 +81,14 @@ pub(crate) struct World {
 struct Spent {
     crashes: u8,
     elections: u8,
-    lines: u8,
+    records: u8,
     deadlines: u8,
 }
 
 /// No two are the same, so that none stands in for another.
-pub(crate) fn line(leader: Id, number: u64, lamport: u8) -> Say {
+pub(crate) fn record(leader: Id, number: u64, lamport: u8) -> LogRecord {
     let id = MessageId { session: Session::new(Uuid::from_u128(1 + u128::from(leader))), number };
-    Say { id, lamport: 1 + u64::from(lamport), after: None, heads: Vec::new(), body: Bytes::new(), author: None }
+    LogRecord { id, lamport: 1 + u64::from(lamport), after: None, heads: Vec::new(), body: Bytes::new(), author: None }
 }
 
 impl World {
@@ -133,7 +133,7 @@ impl World {
         }
         while let Some(LogTransmit { to, mut message }) = log.poll_transmit() {
             if let LogMessage::Status { reply, .. } = &mut message {
-                // There is one history here: who answers whom is looked at in `regimes`, and trebles this space.
+                // There is one history here: who answers whom is looked at in `histories`, and trebles this space.
                 *reply = false;
             }
             let message = Arc::new(message);
@@ -292,7 +292,7 @@ impl Group {
         if spent.elections < self.elections && world.leader != id {
             actions.push(Action::Elect(id));
         }
-        if spent.lines < self.lines && log.established().is_some() {
+        if spent.records < self.records && log.established().is_some() {
             actions.push(Action::Say(id));
         }
     }
@@ -341,11 +341,11 @@ impl Model for Group {
                 }
             }
             Action::Say(id) => {
-                let lamport = world.spent.lines;
-                world.spent.lines += 1;
+                let lamport = world.spent.records;
+                world.spent.records += 1;
                 world.input(id, no_fsync, |log, _| {
-                    let number = log.next_proposed(line(id, 0, 0).id.session);
-                    log.propose(line(id, number, lamport).into());
+                    let number = log.next_proposed(record(id, 0, 0).id.session);
+                    log.propose(record(id, number, lamport).into());
                 });
             }
         }
@@ -355,15 +355,15 @@ impl Model for Group {
     fn properties(&self) -> Vec<Property<Self>> {
         vec![
             Property::always(crate::UNBROKEN, |_, world: &World| world.broken.is_none()),
-            Property::sometimes(crate::LINE_UNDER_ANOTHER, |_, world: &World| {
-                world.leader != 0 && world.decided.last().is_some_and(|last| matches!(*last.entry, Entry::Line(_)))
+            Property::sometimes(crate::RECORD_UNDER_ANOTHER, |_, world: &World| {
+                world.leader != 0 && world.decided.last().is_some_and(|last| matches!(*last.entry, Entry::Record(_)))
             }),
-            Property::sometimes(crate::LINES_OF_TWO, |_, world: &World| {
-                let lines = world.decided.iter().filter_map(|decided| match &*decided.entry {
-                    Entry::Line(say) => Some(say.id.session),
+            Property::sometimes(crate::RECORDS_OF_TWO, |_, world: &World| {
+                let records = world.decided.iter().filter_map(|decided| match &*decided.entry {
+                    Entry::Record(record) => Some(record.id.session),
                     _ => None,
                 });
-                lines.collect::<BTreeSet<_>>().len() > 1
+                records.collect::<BTreeSet<_>>().len() > 1
             }),
             Property::sometimes(crate::VOTERS, |group: &Self, world: &World| {
                 let voters = |decided: &Decided| match &*decided.entry {

@@ -5,12 +5,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, LazyLock};
 use std::time::{Duration, Instant};
 
-use history::{Beat, Durable, Log, LogConfig, LogEvent, LogMessage, LogTransmit, Loss, Promise, Regime, Write};
+use history::{Beat, Durable, HistoryId, Log, LogConfig, LogEvent, LogMessage, LogTransmit, Loss, Promise, Write};
 use stateright::{Model, Property};
 
 use crate::broken::Rule;
 use crate::facts::{Before, Facts, Seen};
-use crate::group::{Id, line};
+use crate::group::{Id, record};
 
 /// The beginning of the model's time. There is no other way to make an instant than to read the clock.
 #[allow(clippy::disallowed_methods)]
@@ -38,7 +38,7 @@ pub(crate) fn trace_from_here() -> bool {
 /// Without what makes it long to read.
 fn brief(what: &impl std::fmt::Debug) -> String {
     let text = format!("{what:?}");
-    let without = ["Regime ", "Reverse", "number: ", "by: ", "Lineage"];
+    let without = ["HistoryId ", "Reverse", "number: ", "by: ", "Lineage"];
     let text = without.iter().fold(text, |text, word| text.replace(word, ""));
     let (mut short, mut rest) = (String::new(), text.as_str());
     while let Some((before, hash)) = rest.split_once("RunningHash([") {
@@ -58,7 +58,7 @@ pub(crate) struct Often {
     pub(crate) cuts: u8,
     pub(crate) elections: u8,
     pub(crate) takeovers: u8,
-    pub(crate) lines: u8,
+    pub(crate) records: u8,
     /// A heartbeat passes at everybody.
     pub(crate) waits: u8,
     /// Eleven seconds pass at everybody.
@@ -79,8 +79,8 @@ pub(crate) struct Meeting {
     pub(crate) gone: &'static [Id],
     /// These begin in reach of each other: the parts of the network, one for each peer.
     pub(crate) parts: &'static [u8],
-    /// The number of lines that each group has decided.
-    pub(crate) lines: u8,
+    /// The number of records that each group has decided.
+    pub(crate) records: u8,
     /// These found a log alone and leave it unused. If there are any, each message also reports its sender's disk.
     pub(crate) newcomers: &'static [Id],
     /// True if whoever crashes has lost all, and does not come back.
@@ -272,23 +272,33 @@ impl World {
         }
         let before = self.log(to).and_then(|log| log.established());
         let promise = match &message {
-            LogMessage::Promise(Promise { ballot, left, withheld, .. }) => Some((*ballot, left.is_some(), *withheld)),
+            LogMessage::Promise(Promise { ballot, abandoned: left, withheld, .. }) => {
+                Some((*ballot, left.is_some(), *withheld))
+            }
             _ => None,
         };
         let mut leads_to = None;
-        if let (LogMessage::Status { standing, .. }, Rule::SwitchesOnStatus) = (&message, space.rule) {
-            leads_to = self.log(to).filter(|log| log.regime() != standing.regime() && standing.decided > 0);
+        if let (LogMessage::Status { log_status, .. }, Rule::SwitchesOnStatus) = (&message, space.rule) {
+            leads_to = self.log(to).filter(|log| log.history_id() != log_status.history_id() && log_status.decided > 0);
             leads_to = leads_to.filter(|log| log.established().is_none());
         }
         let forged = leads_to.map(|log| log.promised()).zip(match &message {
-            LogMessage::Status { standing, .. } => standing.regime().map(|regime| (regime, standing.decided)),
+            LogMessage::Status { log_status, .. } => {
+                log_status.history_id().map(|history_id| (history_id, log_status.decided))
+            }
             _ => None,
         });
         self.input(to, space, |log, now| log.handle_message(from, message, now));
-        if let Some((promised, (regime, decided))) = forged {
-            let ballot = crate::broken::above(promised, regime, from);
-            let beat =
-                LogMessage::Beat(Beat { ballot, regime: Some(regime), len: decided, decided, sync: false, sure: true });
+        if let Some((promised, (history_id, decided))) = forged {
+            let ballot = crate::broken::above(promised, history_id, from);
+            let beat = LogMessage::Beat(Beat {
+                ballot,
+                history_id: Some(history_id),
+                len: decided,
+                decided,
+                sync: false,
+                sure: true,
+            });
             self.member(to).leader = Some(from);
             self.input(to, space, |log, now| {
                 log.handle_leader(Some(from), now);
@@ -390,8 +400,8 @@ impl World {
 
     pub(crate) fn say(&mut self, id: Id, lamport: u8, space: &Meeting) {
         self.input(id, space, |log, _| {
-            let number = log.next_proposed(line(id, 0, 0).id.session);
-            log.propose(line(id, number, lamport).into());
+            let number = log.next_proposed(record(id, 0, 0).id.session);
+            log.propose(record(id, number, lamport).into());
         });
     }
 
@@ -421,21 +431,21 @@ impl World {
             let member = &self.members[usize::from(id)];
             let asleep = || Arc::new(Log::restore(id, LogConfig::default(), (*member.durable).clone(), self.now));
             let log = member.log.clone().or_else(|| (!member.is_gone).then(asleep))?;
-            Some((id, crate::facts::accepted_regime(&log), log))
+            Some((id, crate::facts::accepted_history(&log), log))
         };
         let logs: Vec<_> = self.ids().filter_map(restored).collect();
-        let mut holders: BTreeMap<Regime<Id>, Holders<'_>> = BTreeMap::new();
+        let mut holders: BTreeMap<HistoryId<Id>, Holders<'_>> = BTreeMap::new();
         for (id, accepted, log) in &logs {
-            for regime in accepted.iter().copied().chain(log.regime()) {
+            for history_id in accepted.iter().copied().chain(log.history_id()) {
                 let (of, foremost, greatest) =
-                    holders.entry(regime).or_insert_with(|| (BTreeSet::new(), &**log, &**log));
+                    holders.entry(history_id).or_insert_with(|| (BTreeSet::new(), &**log, &**log));
                 of.insert(*id);
-                let knows = |log: &Log<Id>| (log.regime() == Some(regime), log.decided());
+                let knows = |log: &Log<Id>| (log.history_id() == Some(history_id), log.decided());
                 if knows(foremost) < knows(log) {
                     *foremost = log;
                 }
                 let has = |log: &Log<Id>| (log.accepted(), log.accepted_len());
-                if *accepted == Some(regime) && has(greatest) < has(log) {
+                if *accepted == Some(history_id) && has(greatest) < has(log) {
                     *greatest = log;
                 }
             }
@@ -486,7 +496,7 @@ impl World {
             self.settle(space);
         }
         let logs = || self.ids().filter_map(|id| self.log(id));
-        let is_one = logs().map(|log| (log.regime(), log.hash())).collect::<BTreeSet<_>>().len() == 1;
+        let is_one = logs().map(|log| (log.history_id(), log.hash())).collect::<BTreeSet<_>>().len() == 1;
         let confirms = logs().any(|log| log.established().is_some() && log.accepted_len() == log.decided());
         match self.facts.broken {
             Some(broken) => Some(broken),
@@ -555,7 +565,7 @@ impl Meeting {
             world.settle(&space);
         }
         let used = self.groups.iter().filter(|group| !self.newcomers.contains(&group[0]));
-        for (group, lamport) in used.flat_map(|group| (0..self.lines).map(move |at| (group, at))) {
+        for (group, lamport) in used.flat_map(|group| (0..self.records).map(move |at| (group, at))) {
             world.say(group[0], lamport, &space);
             world.settle(&space);
             world.pass(config.heartbeat, &space);
@@ -600,7 +610,7 @@ impl Meeting {
         may(member.yields_to.is_some_and(|to| world.reaches(id, to)), Action::Yield(id));
         let is_missed = || member.leader == Some(id) && !log.missing_voters().is_empty();
         may(spent.takeovers < most.takeovers && is_missed(), Action::TakeOver(id));
-        may(spent.lines < most.lines && log.established().is_some(), Action::Say(id));
+        may(spent.records < most.records && log.established().is_some(), Action::Say(id));
         if spent.causal < most.causal {
             let to = world.ids().filter(|to| world.reaches(id, *to) && !world.held.contains(&(id, *to)));
             actions.extend(to.map(|to| Action::Hold(id, to)));
@@ -650,8 +660,8 @@ impl Meeting {
                 world.take_over(id, self);
             }
             Action::Say(id) => {
-                let lamport = 10 + world.spent.lines;
-                world.spent.lines += 1;
+                let lamport = 10 + world.spent.records;
+                world.spent.records += 1;
                 world.say(id, lamport, self);
             }
             Action::Wait => {

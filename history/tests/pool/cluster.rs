@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use history::{Baseline, Event, Limits, Message, MessageId, Pool, Range, Say, To};
+use history::{Baseline, Event, Limits, LogRecord, Message, MessageId, Pool, Range, To};
 
 use crate::{session, start};
 
-/// Pools numbered from 0; pool `n` says its lines as `session(n)`.
+/// Pools numbered from 0; pool `n` says its records as `session(n)`.
 pub(crate) struct Cluster {
     pub(crate) now: Instant,
     pub(crate) pools: Vec<Pool<usize>>,
@@ -67,7 +67,7 @@ impl Cluster {
         id
     }
 
-    /// Says a line and loses all that the pool would send for it.
+    /// Says a record and loses all that the pool would send for it.
     pub(crate) fn say_unheard(&mut self, peer: usize, body: impl Into<Bytes>) -> MessageId {
         let id = self.pools[peer].say(None, body.into(), self.now).expect("a short line");
         while self.pools[peer].poll_transmit().is_some() {}
@@ -127,12 +127,12 @@ impl Cluster {
         std::iter::from_fn(|| self.pools[peer].poll_event()).collect()
     }
 
-    /// The lines shown at `peer` since the last call.
+    /// The records shown at `peer` since the last call.
     pub(crate) fn delivered(&mut self, peer: usize) -> Vec<MessageId> {
         let events = self.events(peer).into_iter();
         events
             .flat_map(|event| match event {
-                Event::Delivered(lines) => lines.lines().map(|say| say.id).collect(),
+                Event::Delivered(records) => records.records().map(|record| record.id).collect(),
                 Event::Skipped { .. } => vec![],
             })
             .collect()
@@ -142,14 +142,14 @@ impl Cluster {
         std::mem::take(&mut self.sent)
     }
 
-    /// Returns the number of lines that went to `peer` since the last [`take_sent`](Self::take_sent).
-    pub(crate) fn lines_sent_to(&mut self, peer: usize) -> usize {
+    /// Returns the number of records that went to `peer` since the last [`take_sent`](Self::take_sent).
+    pub(crate) fn records_sent_to(&mut self, peer: usize) -> usize {
         let sent = self.take_sent();
-        let lines = |(_, to, message)| match message {
-            Message::Lines(batch) if to == peer => batch.lines().count(),
+        let records = |(_, to, message)| match message {
+            Message::Records(batch) if to == peer => batch.records().count(),
             _ => 0,
         };
-        sent.into_iter().map(lines).sum()
+        sent.into_iter().map(records).sum()
     }
 }
 
@@ -157,8 +157,8 @@ pub(crate) fn id(author: u128, number: u64) -> MessageId {
     MessageId { session: session(author), number }
 }
 
-pub(crate) fn line(id: MessageId, lamport: u64, heads: &[MessageId]) -> Say {
-    Say { id, lamport, after: None, heads: heads.to_vec(), body: Bytes::from_static(b"a line"), author: None }
+pub(crate) fn record(id: MessageId, lamport: u64, heads: &[MessageId]) -> LogRecord {
+    LogRecord { id, lamport, after: None, heads: heads.to_vec(), body: Bytes::from_static(b"a line"), author: None }
 }
 
 pub(crate) fn range(author: u128, lo: u64, hi: u64, lamport: u64) -> Range {

@@ -1,15 +1,15 @@
-//! Arbitrary messages: nothing panics, bounds hold, and an honest line still comes through.
+//! Arbitrary messages: nothing panics, bounds hold, and an honest record still comes through.
 
 use std::time::Duration;
 
 use bytes::Bytes;
-use history::{Batch, Limits, MAX_BODY_BYTES, Message, MessageId, Pool, Range, Say, Want};
+use history::{Batch, Limits, LogRecord, MAX_BODY_BYTES, Message, MessageId, Pool, Range, Want};
 use proptest::prelude::*;
 
-use crate::cluster::{id, line, range};
+use crate::cluster::{id, range, record};
 use crate::{session, start};
 
-const LIMITS: Limits = Limits { session_lines: 5, session_bytes: 4_000, total_bytes: 10_000, sessions: 4 };
+const LIMITS: Limits = Limits { session_records: 5, session_bytes: 4_000, total_bytes: 10_000, sessions: 4 };
 
 /// More than any of these batches weighs.
 const HEAVIEST: usize = 11_000;
@@ -35,8 +35,8 @@ prop_compose! {
         lamport in number(),
         heads in prop::collection::vec(any_id(), 0..10),
         len in prop_oneof![8 => 0..2_000_usize, 1 => Just(MAX_BODY_BYTES + 1)],
-    ) -> Say {
-        Say { body: Bytes::from(vec![0; len]), ..line(id, lamport, &heads) }
+    ) -> LogRecord {
+        LogRecord { body: Bytes::from(vec![0; len]), ..record(id, lamport, &heads) }
     }
 }
 
@@ -46,21 +46,21 @@ prop_compose! {
     }
 }
 
-/// Returns a line, and some more that continue it if it names no heads of its own.
-fn in_a_row(say: Say, more: u64) -> Batch {
-    let next = Say { heads: Vec::new(), ..say.clone() };
+/// Returns a record, and some more that continue it if it names no heads of its own.
+fn in_a_row(record: LogRecord, more: u64) -> Batch {
+    let next = LogRecord { heads: Vec::new(), ..record.clone() };
     let others = (1..=more).map(|nth| {
         let id = MessageId { number: next.id.number.saturating_add(nth), ..next.id };
-        Say { id, lamport: next.lamport.saturating_add(nth), ..next.clone() }
+        LogRecord { id, lamport: next.lamport.saturating_add(nth), ..next.clone() }
     });
-    Batch::gather(std::iter::once(say).chain(others)).remove(0)
+    Batch::gather(std::iter::once(record).chain(others)).remove(0)
 }
 
 fn any_message() -> impl Strategy<Value = Message> {
     let ranges = || prop::collection::vec(any_range(), 0..6);
     let want = any_id().prop_map(|MessageId { session, number }| Want { session, from: number });
     prop_oneof![
-        4 => (any_say(), 0..4_u64).prop_map(|(say, more)| Message::Lines(in_a_row(say, more))),
+        4 => (any_say(), 0..4_u64).prop_map(|(record, more)| Message::Records(in_a_row(record, more))),
         1 => (ranges(), any::<bool>()).prop_map(|(ranges, reply)| Message::Digest { ranges, reply }),
         1 => ranges().prop_map(|ranges| Message::Rest { ranges }),
         1 => prop::collection::vec(want, 0..6).prop_map(|wants| Message::Pull { wants }),
@@ -83,12 +83,12 @@ proptest! {
             pool.handle_timeout(now);
             prop_assert!(pool.weight() < LIMITS.total_bytes + HEAVIEST);
             prop_assert!(pool.sessions() <= LIMITS.sessions);
-            prop_assert!(pool.lines().map(|say| say.lamport).is_sorted());
+            prop_assert!(pool.records().map(|record| record.lamport).is_sorted());
             while pool.poll_transmit().is_some() {}
             while pool.poll_event().is_some() {}
         }
         match pool.say(None, "still here".into(), now) {
-            Ok(said) => prop_assert_eq!(pool.lines().last().map(|say| say.id), Some(said)),
+            Ok(said) => prop_assert_eq!(pool.records().last().map(|record| record.id), Some(said)),
             Err(error) => prop_assert!(pool.weight() >= LIMITS.total_bytes, "{error}"),
         }
     }
@@ -99,17 +99,17 @@ fn what_no_honest_pool_sends_is_counted_and_ignored() {
     let now = start();
     let mut pool = Pool::new(session(0), Limits::default(), 1, now);
     pool.handle_reachable(1, now);
-    let long = Say { body: Bytes::from(vec![0; MAX_BODY_BYTES + 1]), ..line(id(1, 0), 1, &[]) };
-    let lines = [
+    let long = LogRecord { body: Bytes::from(vec![0; MAX_BODY_BYTES + 1]), ..record(id(1, 0), 1, &[]) };
+    let records = [
         long,
-        line(id(1, 0), u64::MAX, &[]),
-        line(id(1, 0), 0, &[]),
-        line(id(1, 5), 5, &[]),
-        line(id(1, 0), 1, &[id(2, 0); 9]),
-        line(id(0, 0), 1, &[]),
+        record(id(1, 0), u64::MAX, &[]),
+        record(id(1, 0), 0, &[]),
+        record(id(1, 5), 5, &[]),
+        record(id(1, 0), 1, &[id(2, 0); 9]),
+        record(id(0, 0), 1, &[]),
     ];
-    for say in lines {
-        pool.handle_message(1, Message::Lines(say.into()), now);
+    for record in records {
+        pool.handle_message(1, Message::Records(record.into()), now);
     }
     assert_eq!(pool.counts().malformed, 6);
     let ranges = vec![range(1, 2, 1, 9), range(1, 0, 9, 8), range(1, 0, 1, u64::MAX)];

@@ -28,10 +28,10 @@ fn run(seed: u64) {
     }
     sim.heal();
     sim.pass(Duration::from_secs(60));
-    let lines = sim.lines_delivered();
+    let records = sim.records_delivered();
     sim.pass(Duration::from_secs(5));
     if !sim.fills_up() {
         sim.assert_converged();
-        assert_eq!(sim.lines_delivered(), lines, "equal pools send only digests");
+        assert_eq!(sim.records_delivered(), records, "equal pools send only digests");
     }
 }

@@ -5,13 +5,13 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use history::{Event, Limits, MAX_BODY_BYTES, Message, Pool, SayError, To};
 
-use crate::cluster::{Cluster, id, line, range};
+use crate::cluster::{Cluster, id, range, record};
 use crate::{session, start};
 
 const SECOND: Duration = Duration::from_secs(1);
 
 #[test]
-fn a_line_is_shown_at_its_author_at_once_and_alone() {
+fn a_record_is_shown_at_its_author_at_once_and_alone() {
     let mut cluster = Cluster::new(1, Limits::default());
     let said = cluster.say(0, "Hi");
     assert_eq!(said, id(0, 0));
@@ -20,7 +20,7 @@ fn a_line_is_shown_at_its_author_at_once_and_alone() {
 }
 
 #[test]
-fn a_line_goes_to_all_reachable_peers_as_one_transmit() {
+fn a_record_goes_to_all_reachable_peers_as_one_transmit() {
     let mut cluster = Cluster::linked(3, Limits::default());
     cluster.take_sent();
     let said = cluster.say(0, "Hi");
@@ -53,10 +53,10 @@ fn a_body_may_be_as_long_as_stated_and_comes_back_if_it_is_longer() {
 fn a_kept_body_does_not_keep_the_buffer_it_was_cut_from_alive() {
     let mut cluster = Cluster::new(1, Limits::default());
     let frame = Bytes::from(vec![b'x'; 1000]);
-    let mut say = line(id(1, 0), 1, &[]);
-    say.body = frame.slice(10..20);
-    cluster.receive(0, 1, Message::Lines(say.into()));
-    assert_eq!(cluster.pools[0].lines().count(), 1);
+    let mut record = record(id(1, 0), 1, &[]);
+    record.body = frame.slice(10..20);
+    cluster.receive(0, 1, Message::Records(record.into()));
+    assert_eq!(cluster.pools[0].records().count(), 1);
     assert!(frame.is_unique());
 }
 
@@ -70,7 +70,7 @@ fn peers_that_meet_learn_what_the_other_said_before() {
 }
 
 #[test]
-fn a_line_outlives_its_author_once_another_has_it() {
+fn a_record_outlives_its_author_once_another_has_it() {
     let mut cluster = Cluster::new(3, Limits::default());
     let said = cluster.say(0, "remember me");
     cluster.link(0, 1);
@@ -80,17 +80,17 @@ fn a_line_outlives_its_author_once_another_has_it() {
 }
 
 #[test]
-fn a_line_that_comes_twice_is_shown_once_and_counted() {
+fn a_record_that_comes_twice_is_shown_once_and_counted() {
     let mut cluster = Cluster::new(1, Limits::default());
     for _ in 0..2 {
-        cluster.receive(0, 1, Message::Lines(line(id(1, 0), 1, &[]).into()));
+        cluster.receive(0, 1, Message::Records(record(id(1, 0), 1, &[]).into()));
     }
     assert_eq!(cluster.delivered(0), [id(1, 0)]);
     assert_eq!(cluster.pools[0].counts().duplicates, 1);
 }
 
 #[test]
-fn a_lost_line_is_pulled_when_the_next_one_comes() {
+fn a_lost_record_is_pulled_when_the_next_one_comes() {
     let mut cluster = Cluster::linked(2, Limits::default());
     cluster.say_unheard(0, "lost");
     cluster.say(0, "heard");
@@ -98,7 +98,7 @@ fn a_lost_line_is_pulled_when_the_next_one_comes() {
 }
 
 #[test]
-fn a_lost_last_line_is_pulled_within_about_a_second() {
+fn a_lost_last_record_is_pulled_within_about_a_second() {
     let mut cluster = Cluster::linked(2, Limits::default());
     let said = cluster.say_unheard(0, "lost");
     cluster.pass(SECOND);
@@ -106,7 +106,7 @@ fn a_lost_last_line_is_pulled_within_about_a_second() {
 }
 
 #[test]
-fn a_peer_that_returns_to_four_neighbours_fetches_each_line_once() {
+fn a_peer_that_returns_to_four_neighbours_fetches_each_record_once() {
     let mut cluster = Cluster::linked(5, Limits::default());
     cluster.cut_off(4);
     for n in 0..400 {
@@ -118,7 +118,7 @@ fn a_peer_that_returns_to_four_neighbours_fetches_each_line_once() {
     }
     cluster.pass(Duration::ZERO);
     assert_eq!(cluster.delivered(4).len(), 400);
-    assert_eq!(cluster.lines_sent_to(4), 400);
+    assert_eq!(cluster.records_sent_to(4), 400);
 }
 
 #[test]
@@ -172,9 +172,9 @@ fn when_a_pull_has_ended_another_peer_that_has_more_is_asked_at_once() {
     let (mut pool, now) = between_two_peers();
     pool.handle_message(1, Message::Rest { ranges: vec![range(9, 0, 1, 1)] }, now);
     assert_eq!(fetches(&mut pool), [(1, 0)]);
-    pool.handle_message(2, Message::Lines(line(id(9, 1), 2, &[]).into()), now);
+    pool.handle_message(2, Message::Records(record(id(9, 1), 2, &[]).into()), now);
     assert_eq!(fetches(&mut pool), []);
-    pool.handle_message(1, Message::Lines(line(id(9, 0), 1, &[]).into()), now);
+    pool.handle_message(1, Message::Records(record(id(9, 0), 1, &[]).into()), now);
     assert_eq!(fetches(&mut pool), [(2, 1)]);
 }
 
@@ -194,21 +194,21 @@ fn what_was_pulled_from_a_peer_that_vanishes_is_looked_for_elsewhere_at_once() {
 }
 
 #[test]
-fn a_line_is_held_until_what_it_follows_is_shown() {
+fn a_record_is_held_until_what_it_follows_is_shown() {
     let mut cluster = Cluster::new(1, Limits::default());
     let (question, answer) = (id(1, 0), id(2, 0));
-    cluster.receive(0, 2, Message::Lines(line(answer, 2, &[question]).into()));
-    cluster.receive(0, 2, Message::Lines(line(id(2, 1), 3, &[]).into()));
+    cluster.receive(0, 2, Message::Records(record(answer, 2, &[question]).into()));
+    cluster.receive(0, 2, Message::Records(record(id(2, 1), 3, &[]).into()));
     cluster.pass(4 * SECOND);
     assert_eq!(cluster.delivered(0), []);
-    cluster.receive(0, 1, Message::Lines(line(question, 1, &[]).into()));
+    cluster.receive(0, 1, Message::Records(record(question, 1, &[]).into()));
     assert_eq!(cluster.delivered(0), [question, answer, id(2, 1)]);
 }
 
 #[test]
-fn a_line_is_held_no_longer_than_five_seconds() {
+fn a_record_is_held_no_longer_than_five_seconds() {
     let mut cluster = Cluster::new(1, Limits::default());
-    cluster.receive(0, 2, Message::Lines(line(id(2, 0), 2, &[id(1, 0)]).into()));
+    cluster.receive(0, 2, Message::Records(record(id(2, 0), 2, &[id(1, 0)]).into()));
     cluster.pass(5 * SECOND - Duration::from_millis(1));
     assert_eq!(cluster.delivered(0), []);
     cluster.pass(Duration::from_millis(1));
@@ -222,30 +222,30 @@ fn an_answer_names_what_it_answers() {
     cluster.say(1, "two");
     cluster.say(1, "three");
     cluster.say(2, "four");
-    let heads: Vec<_> = cluster.pools[0].lines().map(|say| say.heads.clone()).collect();
+    let heads: Vec<_> = cluster.pools[0].records().map(|record| record.heads.clone()).collect();
     assert_eq!(heads, [vec![], vec![id(0, 0)], vec![], vec![id(1, 1)]]);
 }
 
 #[test]
-fn a_line_names_the_eight_lines_last_shown_when_more_were_said_at_once() {
+fn a_record_names_the_eight_records_last_shown_when_more_were_said_at_once() {
     let mut cluster = Cluster::new(1, Limits::default());
     for author in 1..=10 {
-        cluster.receive(0, 1, Message::Lines(line(id(author, 0), 1, &[]).into()));
+        cluster.receive(0, 1, Message::Records(record(id(author, 0), 1, &[]).into()));
     }
     cluster.say(0, "all of you");
-    let own = cluster.pools[0].lines().last().unwrap();
+    let own = cluster.pools[0].records().last().unwrap();
     assert_eq!(own.heads, Vec::from_iter((3..=10).map(|author| id(author, 0))));
 }
 
 #[test]
-fn lines_are_kept_in_one_order_everywhere() {
+fn records_are_kept_in_one_order_everywhere() {
     let mut cluster = Cluster::new(2, Limits::default());
     for n in 0..6 {
         cluster.say(n % 2, "at once");
     }
     cluster.link(0, 1);
     cluster.say(1, "after all of them");
-    let order = |peer: usize| Vec::from_iter(cluster.pools[peer].lines().map(|say| say.id));
+    let order = |peer: usize| Vec::from_iter(cluster.pools[peer].records().map(|record| record.id));
     assert_eq!(order(0), order(1));
     assert_eq!(order(0).last(), Some(&id(1, 3)));
 }
@@ -275,23 +275,23 @@ fn what_no_peer_has_any_more_is_skipped_and_told() {
 }
 
 #[test]
-fn kept_lines_stay_for_others_while_no_peer_has_later_ones_than_the_lost() {
+fn kept_records_stay_for_others_while_no_peer_has_later_ones_than_the_lost() {
     let (mut pool, mut now) = between_two_peers();
-    pool.handle_message(1, Message::Lines(line(id(9, 0), 1, &[]).into()), now);
+    pool.handle_message(1, Message::Records(record(id(9, 0), 1, &[]).into()), now);
     assert!(matches!(pool.poll_event(), Some(Event::Delivered(_))));
     for _ in 0..5 {
-        // Peer 1 has confirmed ten lines, and has lost them since.
+        // Peer 1 has confirmed ten records, and has lost them since.
         pool.handle_message(1, Message::Rest { ranges: vec![range(9, 10, 10, 10)] }, now);
         now += SECOND;
         pool.handle_timeout(now);
     }
     let skipped = Event::Skipped { session: session(9), from: 1, to: 10 };
     assert_eq!((pool.poll_event(), pool.poll_event()), (Some(skipped), None));
-    assert_eq!((fetches(&mut pool), pool.lines().count()), (vec![], 1));
-    // A line that follows a lost one waits for nobody.
-    pool.handle_message(2, Message::Lines(line(id(8, 0), 11, &[id(9, 9)]).into()), now);
+    assert_eq!((fetches(&mut pool), pool.records().count()), (vec![], 1));
+    // A record that follows a lost one waits for nobody.
+    pool.handle_message(2, Message::Records(record(id(8, 0), 11, &[id(9, 9)]).into()), now);
     assert!(matches!(pool.poll_event(), Some(Event::Delivered(_))));
-    // A later line needs the place of those that are lost.
+    // A later record needs the place of those that are lost.
     for _ in 0..5 {
         pool.handle_message(2, Message::Rest { ranges: vec![range(9, 12, 13, 13)] }, now);
         now += SECOND;
@@ -302,17 +302,17 @@ fn kept_lines_stay_for_others_while_no_peer_has_later_ones_than_the_lost() {
 }
 
 #[test]
-fn a_lost_line_that_a_later_peer_brings_is_shown_after_all() {
+fn a_lost_record_that_a_later_peer_brings_is_shown_after_all() {
     let (mut pool, mut now) = between_two_peers();
-    pool.handle_message(1, Message::Lines(line(id(9, 0), 1, &[]).into()), now);
+    pool.handle_message(1, Message::Records(record(id(9, 0), 1, &[]).into()), now);
     pool.handle_message(1, Message::Rest { ranges: vec![range(9, 10, 10, 10)] }, now);
     now += SECOND * 5;
     pool.handle_timeout(now);
     assert_eq!((pool.counts().skipped, fetches(&mut pool)), (9, vec![]));
     pool.handle_message(2, Message::Digest { ranges: vec![range(9, 0, 2, 2)], reply: false }, now);
     assert_eq!(fetches(&mut pool), [(2, 1)]);
-    pool.handle_message(2, Message::Lines(line(id(9, 1), 2, &[]).into()), now);
-    assert_eq!(pool.lines().map(|say| say.id).collect::<Vec<_>>(), [id(9, 0), id(9, 1)]);
+    pool.handle_message(2, Message::Records(record(id(9, 1), 2, &[]).into()), now);
+    assert_eq!(pool.records().map(|record| record.id).collect::<Vec<_>>(), [id(9, 0), id(9, 1)]);
 }
 
 #[test]
@@ -334,7 +334,7 @@ fn a_newcomer_that_adopts_a_baseline_gets_what_is_not_confirmed() {
     let after = cluster.say(0, "after");
     assert_eq!(cluster.delivered(1), [before, after]);
     let reply = cluster.say(1, "hello");
-    assert_eq!(cluster.pools[0].lines().last().unwrap().id, reply);
+    assert_eq!(cluster.pools[0].records().last().unwrap().id, reply);
 }
 
 #[test]
@@ -349,11 +349,11 @@ fn a_baseline_changes_nothing_about_a_session_that_is_known() {
 }
 
 #[test]
-fn a_line_does_not_wait_for_what_lies_below_a_baseline() {
+fn a_record_does_not_wait_for_what_lies_below_a_baseline() {
     let (pool, _) = after_a_skip();
     let mut cluster = Cluster::new(1, Limits::default());
     cluster.adopt(0, pool.baseline());
-    cluster.receive(0, 2, Message::Lines(line(id(2, 0), 2, &[id(9, 9)]).into()));
+    cluster.receive(0, 2, Message::Records(record(id(2, 0), 2, &[id(9, 9)]).into()));
     assert_eq!(cluster.delivered(0), [id(2, 0)]);
 }
 
@@ -363,21 +363,21 @@ fn above_the_table_bound_the_longest_silent_session_is_forgotten_and_never_shown
     let mut cluster = Cluster::new(1, limits);
     for author in 1..=3 {
         let lamport = u64::try_from(author).unwrap();
-        cluster.receive(0, 1, Message::Lines(line(id(author, 0), lamport, &[]).into()));
+        cluster.receive(0, 1, Message::Records(record(id(author, 0), lamport, &[]).into()));
     }
     assert_eq!(cluster.pools[0].sessions(), 3);
     assert_eq!(cluster.delivered(0).len(), 3);
-    cluster.receive(0, 1, Message::Lines(line(id(1, 0), 1, &[]).into()));
+    cluster.receive(0, 1, Message::Records(record(id(1, 0), 1, &[]).into()));
     assert_eq!(cluster.delivered(0), []);
     assert_eq!(cluster.pools[0].counts().refused, 1);
-    cluster.receive(0, 1, Message::Lines(line(id(1, 1), 4, &[]).into()));
+    cluster.receive(0, 1, Message::Records(record(id(1, 1), 4, &[]).into()));
     assert_eq!(cluster.delivered(0), [id(1, 1)]);
 }
 
 #[test]
 fn a_timeout_that_comes_early_changes_nothing() {
     let mut cluster = Cluster::linked(2, Limits::default());
-    cluster.receive(0, 1, Message::Lines(line(id(5, 0), 2, &[id(6, 0)]).into()));
+    cluster.receive(0, 1, Message::Records(record(id(5, 0), 2, &[id(6, 0)]).into()));
     let due = cluster.pools[0].poll_timeout();
     let before = due.unwrap() - Duration::from_nanos(1);
     cluster.pools[0].handle_timeout(before);
@@ -395,7 +395,7 @@ fn between_two_peers() -> (Pool<usize>, Instant) {
     (pool, now)
 }
 
-/// Such a pool, which has given up the first ten lines of a session: peer 1 has only those that follow.
+/// Such a pool, which has given up the first ten records of a session: peer 1 has only those that follow.
 fn after_a_skip() -> (Pool<usize>, Instant) {
     let (mut pool, mut now) = between_two_peers();
     pool.handle_message(1, Message::Rest { ranges: vec![range(9, 10, 20, 20)] }, now);

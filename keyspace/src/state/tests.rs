@@ -335,7 +335,7 @@ fn id(number: u128) -> SessionId {
 
 fn fence(round: u64) -> Fence {
     let peer = PeerId::new(Uuid::from_u128(9));
-    Fence { regime: Regime::founded(peer), round, peer }
+    Fence { history_id: HistoryId::founded(peer), round, peer }
 }
 
 fn terms() -> Terms {

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use group::extension::header;
 use group::fitness::DiskSample;
+use group::layer::header;
 use group::{Event, Group, Now, Settings};
 use member::locks::{Request, Response};
 use member::{Answer, AppAction, DiskAction, FileAction, Member, NetAction, Output, Setup};
@@ -26,7 +26,7 @@ pub(crate) struct Driver {
     member: Member,
     due: Option<Instant>,
     timeout: Duration,
-    patience: BTreeMap<PeerId, Duration>,
+    adaptive_timeout: BTreeMap<PeerId, Duration>,
     disk: DiskSample,
     tally: Tally,
 }
@@ -43,7 +43,7 @@ impl Driver {
             member,
             due: Some(now.instant),
             timeout,
-            patience: BTreeMap::new(),
+            adaptive_timeout: BTreeMap::new(),
             disk: DiskSample::default(),
             tally: Tally::default(),
         }
@@ -99,7 +99,7 @@ impl Driver {
 
     fn catch_up(&mut self, now: Now) {
         if self.member.poll_timeout().is_some_and(|due| due <= now.instant) {
-            self.member.group_mut().handle_patience(&self.patience, now);
+            self.member.group_mut().handle_adaptive_timeout(&self.adaptive_timeout, now);
             self.member.handle_timeout(now);
         }
         self.member.group_mut().set_attended(true);
@@ -108,7 +108,7 @@ impl Driver {
     fn handle(&mut self, input: Input, now: Now) {
         match input {
             Input::Reachable(peer) => {
-                self.patience.insert(peer.id, self.timeout);
+                self.adaptive_timeout.insert(peer.id, self.timeout);
                 self.member.group_mut().handle_reachable(*peer, true, now);
             }
             Input::Listed(founders) => self.member.group_mut().handle_listed(founders, now),
@@ -117,7 +117,7 @@ impl Driver {
                 self.note_sync();
                 self.member.handle_written(ticket, now);
             }
-            Input::CharterStored => self.member.group_mut().handle_stored(now),
+            Input::InitialConfigStored => self.member.group_mut().handle_stored(now),
             Input::Probed => self.note_sync(),
             Input::Say(text) => {
                 self.member.say(self.id, text, None, now).expect("a settled group takes a lone message");
@@ -168,7 +168,7 @@ impl Driver {
     fn carry_out_disk(&mut self, action: DiskAction, inboxes: &mut Inboxes, now: Now) {
         match action {
             DiskAction::Write(write) => inboxes.push(self.index, Input::Written(write.ticket)),
-            DiskAction::StoreCharter(_) => inboxes.push(self.index, Input::CharterStored),
+            DiskAction::StoreInitialConfig(_) => inboxes.push(self.index, Input::InitialConfigStored),
             DiskAction::Probe | DiskAction::StoreWitness { is_urgent: true, .. } => {
                 inboxes.push(self.index, Input::Probed)
             }

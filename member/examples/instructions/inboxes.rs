@@ -13,7 +13,7 @@ pub(crate) enum Input {
     Frames(PeerId, Vec<Bytes>),
     /// The disk has the log's writes up to this ticket.
     Written(u64),
-    CharterStored,
+    InitialConfigStored,
     Probed,
     Say(String),
     /// A write to the keyspace, with the number of its request.

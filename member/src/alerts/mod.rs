@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
 
 use chat::{Alert, AlertError, AlertRequest, Chat, TAG_ALERT};
-use group::extension::Extension;
+use group::layer::LayerInput;
 use group::{Group, Now, text};
 use history::MessageId;
 use overlay::PeerId;
@@ -98,15 +98,15 @@ impl Alerts {
     }
 
     /// Takes the requests and answers about alerts. Returns true if the input concerns nobody else.
-    pub(crate) fn handle_extension(
+    pub(crate) fn handle_input(
         &mut self,
-        extension: &Extension,
+        input: &LayerInput,
         group: &Group,
         outbox: &mut Outbox,
         now: Instant,
     ) -> bool {
-        let Extension::Envelope(from, TAG_ALERT, content) = extension else {
-            return self.forwarded.handle_extension(extension);
+        let LayerInput::Envelope(from, TAG_ALERT, content) = input else {
+            return self.forwarded.handle_input(input);
         };
         let Some((requester, request)) = Requester::read(*from, content) else { return true };
         let caller = Caller::Peer(requester);

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use chat::ArchivePage;
-use history::{Gaps, Regime};
+use history::{Gaps, HistoryId};
 use overlay::PeerId;
 use serde::{Deserialize, Serialize};
 
@@ -14,7 +14,7 @@ pub(super) const MAX_OFFERED_GAPS: usize = 256;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Request {
     /// The history of the sender's log. In any other, the same indexes may have other messages.
-    pub(super) history: Regime<PeerId>,
+    pub(super) history: HistoryId<PeerId>,
     /// The indexes of which the sender wants the newest page, if it knows already that the receiver has them.
     pub(super) wanted: Option<Range<u64>>,
 }
@@ -58,7 +58,7 @@ pub fn fuzz(bytes: &[u8]) {
 mod tests {
     use bytes::Bytes;
     use chat::PageDraft;
-    use history::{Index, MessageId, Say, Session};
+    use history::{Index, LogRecord, MessageId, Session};
     use uuid::Uuid;
 
     use super::*;
@@ -73,7 +73,7 @@ mod tests {
 
     #[test]
     fn a_request_keeps_its_bytes() {
-        let history = Regime::founded(PeerId::new(Uuid::from_u128(9)));
+        let history = HistoryId::founded(PeerId::new(Uuid::from_u128(9)));
         let request = Request { history, wanted: Some(3..7) };
         assert_eq!(hex(&request), [hex(&history), "01".into(), number(3), number(7)].concat());
     }
@@ -82,14 +82,14 @@ mod tests {
     fn an_offer_keeps_its_bytes() {
         let id = MessageId { session: Session::new(Uuid::from_u128(7)), number: 1 };
         let body = Bytes::from_static(&[0; 4]);
-        let say = Say { id, lamport: 2, after: None, heads: Vec::new(), body, author: None };
+        let record = LogRecord { id, lamport: 2, after: None, heads: Vec::new(), body, author: None };
         let mut draft = PageDraft::begin(1..7, &Gaps::through(2)).unwrap();
-        draft.add(Index::new(5).unwrap(), &say);
+        draft.add(Index::new(5).unwrap(), &record);
         let page = Some(draft.finish_among([].into_iter()));
         let offer = Offer { last: 8, gaps: Gaps::through(2), is_growing: false, page };
 
         let gaps = [1, 1, 3].map(number).concat();
-        let page = [[3, 7, 1, 5].map(number).concat(), hex(&say), number(0)].concat();
+        let page = [[3, 7, 1, 5].map(number).concat(), hex(&record), number(0)].concat();
         assert_eq!(hex(&offer), [number(8), gaps, "0001".into(), page].concat());
         fuzz(&overlay::encode(&offer).unwrap());
     }

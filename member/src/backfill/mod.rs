@@ -20,7 +20,7 @@ use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use chat::{ArchivePage, Chat};
-use group::extension::Extension;
+use group::layer::LayerInput;
 use group::tags::TAG_BACKFILL;
 use group::{Group, Now};
 use history::{Earliest as _, Gaps, Op};
@@ -40,7 +40,7 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// How long a peer that has not answered yet is assumed to have everything. It is shorter than a read's wait for missing
 /// messages, so that a peer which never answers makes no read fail.
-const OFFER_PATIENCE: Duration = Duration::from_millis(1500);
+const OFFER_TIMEOUT: Duration = Duration::from_millis(1500);
 
 /// The first pause before a peer that had nothing to give is asked again. Each further pause is twice as long.
 const FIRST_PAUSE: Duration = Duration::from_millis(250);
@@ -65,7 +65,7 @@ struct Source {
     stage: Stage,
     /// Its latest offer, without the page.
     offer: Option<Offer>,
-    /// The end of the [patience](OFFER_PATIENCE) with its first answer.
+    /// The end of the [adaptive timeout](OFFER_TIMEOUT) with its first answer.
     awaited_until: Option<Instant>,
     pause: Duration,
 }
@@ -147,22 +147,22 @@ impl Backfill {
     }
 
     /// Returns true if the input concerns nobody else.
-    pub(crate) fn handle_extension(&mut self, extension: &Extension) -> bool {
-        match extension {
-            Extension::Envelope(from, TAG_BACKFILL, content) => {
+    pub(crate) fn handle_input(&mut self, input: &LayerInput) -> bool {
+        match input {
+            LayerInput::Envelope(from, TAG_BACKFILL, content) => {
                 self.server.handle_request(*from, content);
                 return true;
             }
             // The old offer stands until the new one comes, because this may only be a change of the route.
-            Extension::Contact(peer) if self.wanted.as_ref().is_some_and(|wanted| !wanted.is_empty()) => {
+            LayerInput::Contact(peer) if self.wanted.as_ref().is_some_and(|wanted| !wanted.is_empty()) => {
                 self.sources.entry(*peer).or_insert(Source::NEW).stage = Stage::Due;
             }
-            Extension::Lost(peer) => {
+            LayerInput::Lost(peer) => {
                 self.sources.remove(peer);
             }
             _ => {}
         }
-        self.rpc.handle_extension(extension)
+        self.rpc.handle_input(input)
     }
 
     pub(crate) fn is_idle(&self) -> bool {
@@ -230,7 +230,7 @@ impl Backfill {
         source.awaited_until = None;
         let request = &ended.purpose;
         // After a merge, the same indexes may mean other messages.
-        if group.history().log().regime() != Some(request.history) {
+        if group.history().log().history_id() != Some(request.history) {
             *source = Source::NEW;
             return;
         }
@@ -279,13 +279,13 @@ impl Backfill {
 
     /// Asks for the offers that are due, and for the next page.
     fn ask(&mut self, chat: &Chat, group: &Group, outbox: &mut Outbox, now: Instant) {
-        let Some(history) = group.history().log().regime() else { return };
+        let Some(history) = group.history().log().history_id() else { return };
         let deadline = now + ANSWER_TIMEOUT;
         for (peer, source) in &mut self.sources {
             if source.stage == Stage::Due && group.peer_view().is_admitted(*peer) {
                 let is_first_request = source.offer.is_none() && source.pause == FIRST_PAUSE;
                 if is_first_request {
-                    source.awaited_until = Some(now + OFFER_PATIENCE);
+                    source.awaited_until = Some(now + OFFER_TIMEOUT);
                 }
                 source.stage = Stage::AskedForOffer;
                 let request = Request { history, wanted: None };

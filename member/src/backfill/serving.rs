@@ -95,7 +95,7 @@ impl Holdings<'_> {
 
     /// Returns the last index that this member can vouch for in the history of a request.
     fn last_for(self, request: &Request) -> u64 {
-        let is_same_history = self.log().regime() == Some(request.history);
+        let is_same_history = self.log().history_id() == Some(request.history);
         if is_same_history && super::is_sound(self.group) { self.log().decided() } else { 0 }
     }
 
@@ -110,13 +110,13 @@ impl Holdings<'_> {
     fn page_from_memory(self, wanted: Range<u64>) -> Option<ArchivePage> {
         let mut draft = PageDraft::begin(wanted, &self.gaps())?;
         for index in draft.indexes().rev().filter_map(Index::new) {
-            if let Entry::Line(say) = &*self.log().get(index)?
-                && !draft.add(index, say)
+            if let Entry::Record(record) = &*self.log().get(index)?
+                && !draft.add(index, record)
             {
                 break;
             }
         }
-        Some(draft.finish_among(self.log().lines().flat_map(|(_, batch)| batch.ids().zip(batch.bodies()))))
+        Some(draft.finish_among(self.log().records().flat_map(|(_, batch)| batch.ids().zip(batch.bodies()))))
     }
 
     fn log(&self) -> &Log<PeerId> {

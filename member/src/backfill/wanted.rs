@@ -86,8 +86,8 @@ impl Wanted {
     /// Cuts the expired messages from the start of a page, as the disk would.
     fn cut_expired(&mut self, page: &mut ArchivePage, is_expired: impl Fn(Timestamp) -> bool) {
         let mut last_expired = 0;
-        for (index, say) in page.lines().iter().rev() {
-            let Some((_, Body::Line(line))) = Body::read(say) else { continue };
+        for (index, record) in page.lines().iter().rev() {
+            let Some((_, Body::Line(line))) = Body::read(record) else { continue };
             if !is_expired(line.sent_at) {
                 // One author's clock may have been slow, so the messages before these still get their turn.
                 return page.cut_through(last_expired);
@@ -130,7 +130,7 @@ mod tests {
     use std::time::Duration;
 
     use chat::PageDraft;
-    use history::{Index, MessageId, Say, Session};
+    use history::{Index, LogRecord, MessageId, Session};
     use uuid::Uuid;
 
     use super::*;
@@ -145,8 +145,8 @@ mod tests {
             let body =
                 overlay::encode(&(0_u32, author, "ann", Timestamp::from_millis(NOW - age), "Hi")).unwrap().into();
             let id = MessageId { session: Session::new(Uuid::nil()), number };
-            let say = Say { id, lamport: number, after: None, heads: Vec::new(), body, author: None };
-            draft.add(Index::new(number).unwrap(), &say);
+            let record = LogRecord { id, lamport: number, after: None, heads: Vec::new(), body, author: None };
+            draft.add(Index::new(number).unwrap(), &record);
         }
         draft.finish_among([].into_iter())
     }

@@ -257,7 +257,7 @@ impl Board {
         // Messages that only the old history had confirmed are pending again, so they count tentatively.
         self.unconfirmed.clear();
         let mut scanner = Scanner::default();
-        for entry in group.history().pool().lines() {
+        for entry in group.history().pool().records() {
             let Some(scanned) = scanner.read(&entry, None, Wanted::AlertsAndReplies) else { continue };
             let Some(input) = input_of(&scanned, chat) else { continue };
             self.unconfirmed.push(input);

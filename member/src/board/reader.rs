@@ -12,9 +12,9 @@
 
 use std::time::{Duration, Instant};
 
-use group::extension;
+use group::layer;
 use group::service::Position;
-use history::{Entries, Log, Regime};
+use history::{Entries, HistoryId, Log};
 use overlay::PeerId;
 use serde::{Deserialize, Serialize};
 
@@ -40,7 +40,7 @@ pub(super) struct LogReader {
     /// The last index that was read. It is before the checkpoint while the reader catches up.
     pub(super) index: u64,
     /// The id of the history in which the checkpoint is known to lie.
-    verified_history: Option<Regime<PeerId>>,
+    verified_history: Option<HistoryId<PeerId>>,
     disk: Disk,
 }
 
@@ -111,7 +111,7 @@ impl LogReader {
         }
 
         // Within one history the log only grows, so the hashes need no comparison while its id stays the same.
-        let has_diverged = self.verified_history != log.regime() && self.checkpoint.position.has_diverged(log);
+        let has_diverged = self.verified_history != log.history_id() && self.checkpoint.position.has_diverged(log);
         if has_diverged {
             self.rewind();
         }
@@ -120,7 +120,7 @@ impl LogReader {
         }
         // A checkpoint beyond the end of the log cannot be verified until the log has reached it.
         let is_verified = self.checkpoint.position.index() == log.decided();
-        self.verified_history = if is_verified { log.regime() } else { None };
+        self.verified_history = if is_verified { log.history_id() } else { None };
         has_diverged
     }
 
@@ -138,7 +138,7 @@ impl LogReader {
     /// Returns true if everything is read, and [`review`](Self::review) would change nothing.
     pub(super) fn is_idle(&self, log: &Log<PeerId>) -> bool {
         let is_at_end = self.index == log.decided() && self.checkpoint.position.index() == self.index;
-        is_at_end && self.verified_history == log.regime() && self.poll_timeout().is_none()
+        is_at_end && self.verified_history == log.history_id() && self.poll_timeout().is_none()
     }
 
     /// Returns true if the last review has found entries that are still unread.
@@ -197,16 +197,16 @@ impl LogReader {
             let first_index = self.index + 1;
             self.index += piece.count();
             // A piece is either a batch of one session's messages, or a single entry that is no message.
-            let Some(batch) = piece.lines() else { continue };
+            let Some(batch) = piece.records() else { continue };
 
             // Alerts and replies have annotations. Most batches have none, and are not even decoded.
             let is_worth_decoding = wanted == Wanted::All
                 || scanner.is_waiting_for(batch.session())
-                || batch.bodies().any(|body| extension::annotation(body).is_some());
+                || batch.bodies().any(|body| layer::annotation(body).is_some());
             if !is_worth_decoding {
                 continue;
             }
-            for (index, entry) in (first_index..).zip(batch.lines()) {
+            for (index, entry) in (first_index..).zip(batch.records()) {
                 if let Some(scanned) = scanner.read(&entry, Some(index), wanted) {
                     found.push(scanned);
                 }

@@ -12,8 +12,8 @@ use std::collections::BTreeMap;
 
 use chat::{Annotation, Person};
 use group::body::Body;
-use group::{Message, extension};
-use history::{Say, Session};
+use group::{Message, layer};
+use history::{LogRecord, Session};
 use serde::{Deserialize, Serialize};
 
 /// The most annotations that wait for their messages. A message normally follows at once, so few ever wait.
@@ -54,11 +54,11 @@ pub(super) enum Wanted {
 
 impl Scanner {
     /// Takes the next entry. Returns its message, if it is a valid chat message of the wanted kind.
-    pub(super) fn read(&mut self, entry: &Say, index: Option<u64>, wanted: Wanted) -> Option<Scanned> {
+    pub(super) fn read(&mut self, entry: &LogRecord, index: Option<u64>, wanted: Wanted) -> Option<Scanned> {
         // An annotation applies only to the session's next entry, so it is used up whatever this entry is.
         let waiting = self.waiting.remove(&entry.id.session);
 
-        if let Some((tag, content)) = extension::annotation(&entry.body) {
+        if let Some((tag, content)) = layer::annotation(&entry.body) {
             if self.waiting.len() == MAX_ANNOTATIONS {
                 self.waiting.pop_first();
             }

@@ -24,7 +24,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use chat::Record;
-use group::extension::{Extension, TAG_MISS};
+use group::layer::{LayerInput, TAG_MISS};
 use group::service::{Level, MAX_CLAIM_WAIT, RunKey, RunName, RunState};
 use group::{Ended, Group, Name, Now};
 use history::MessageId;
@@ -36,7 +36,7 @@ pub(crate) use self::misses::{Alarm, Miss, Misses};
 use self::pending::Pending;
 use self::updates::Updates;
 use self::withdrawals::Withdrawals;
-use crate::catch_up::CatchUp;
+use crate::catch_up::ReadBarrier;
 use crate::envelope::{self, TAG_CLOCK};
 use crate::output::{Answer, Outbox, Output};
 use crate::verdict::{ClaimError, RunDetails, RunList, Verdict};
@@ -59,7 +59,7 @@ pub(crate) type Claim = (RunKey, MessageId);
 
 /// Returns the longest wait for a confirmation: long enough to notice that the leader hangs, and to elect another.
 pub fn confirm_timeout(group: &Group) -> Duration {
-    CONFIRM_TIMEOUT.max(group.patience() * 3)
+    CONFIRM_TIMEOUT.max(group.adaptive_timeout() * 3)
 }
 
 #[derive(Clone, Debug, Default)]
@@ -74,7 +74,7 @@ pub(crate) struct Claims {
     /// The number of the last survey of the voters' clocks.
     last_survey: u64,
     /// The requests for the list of runs. Each waits until this member is known to be up to date.
-    listings: BTreeMap<u64, CatchUp>,
+    listings: BTreeMap<u64, ReadBarrier>,
     withdrawals: Withdrawals,
     pub(crate) misses: Misses,
     is_leaving: bool,
@@ -153,7 +153,7 @@ impl Claims {
     /// Asks for the list of runs. [`Answer::Runs`] follows.
     pub(crate) fn list(&mut self, request: u64, group: &mut Group, now: Now) -> Result<(), ClaimError> {
         require_fixed_voters(group)?;
-        self.listings.insert(request, CatchUp::begin(LIST_TIMEOUT, group, now));
+        self.listings.insert(request, ReadBarrier::begin(LIST_TIMEOUT, group, now));
         Ok(())
     }
 
@@ -241,18 +241,12 @@ impl Claims {
     }
 
     /// Takes a report of a missed run, or a message about clocks. Returns false for any other input.
-    pub(crate) fn handle_extension(
-        &mut self,
-        extension: &Extension,
-        group: &Group,
-        outbox: &mut Outbox,
-        now: Now,
-    ) -> bool {
-        if let Extension::Annotation(_, TAG_MISS, report) = extension {
+    pub(crate) fn handle_input(&mut self, input: &LayerInput, group: &Group, outbox: &mut Outbox, now: Now) -> bool {
+        if let LayerInput::Annotation(_, TAG_MISS, report) = input {
             self.misses.handle_report(report, group);
             return true;
         }
-        let Some((from, message)) = envelope::read(extension, TAG_CLOCK) else { return false };
+        let Some((from, message)) = envelope::read(input, TAG_CLOCK) else { return false };
         match message {
             Message::Ask(survey) => envelope::send(vec![from], TAG_CLOCK, &Message::Time(survey, now.wall), outbox),
             Message::Time(survey, time) => {
@@ -385,7 +379,7 @@ impl Claims {
 
 /// Fails in a group without fixed voters, both halves of which could confirm a claim after a split.
 fn require_fixed_voters(group: &Group) -> Result<(), ClaimError> {
-    if group.charter().is_some() { Ok(()) } else { Err(ClaimError::NeedsVoters) }
+    if group.initial_config().is_some() { Ok(()) } else { Err(ClaimError::NeedsVoters) }
 }
 
 /// Says why a run was missed.

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use chat::Receipt;
 
-use super::wait::{Context, Progress, Witnesses, Write};
+use super::wait::{Context, PeerCopy, Progress, Write};
 use crate::barrier::Barrier;
 use crate::reports::{Settlement, Storage};
 
@@ -43,22 +43,22 @@ impl Change {
         if progress.pause.is_some() {
             return None;
         }
-        if progress.own != Write::Done && progress.witnesses == Witnesses::Unasked {
-            self.ask_witnesses(progress, unstored, cx);
+        if progress.own != Write::Done && progress.peer_copy == PeerCopy::Unasked {
+            self.ask_peers(progress, unstored, cx);
         }
-        let storage = match (progress.own, progress.witnesses) {
-            (Write::Done, _) | (_, Witnesses::Vouched) => Storage::Disk,
-            (Write::Impossible, Witnesses::Absent) if !self.expects_disk(cx) => Storage::Memory,
-            (Write::Impossible, Witnesses::Absent | Witnesses::Refused) => Storage::Failed,
+        let storage = match (progress.own, progress.peer_copy) {
+            (Write::Done, _) | (_, PeerCopy::Vouched) => Storage::Disk,
+            (Write::Impossible, PeerCopy::Absent) if !self.expects_disk(cx) => Storage::Memory,
+            (Write::Impossible, PeerCopy::Absent | PeerCopy::Refused) => Storage::Failed,
             _ => return None,
         };
         Some(self.settle(storage, unstored, cx))
     }
 
     /// Asks the peers that have the changes, and a disk for them.
-    fn ask_witnesses(&self, progress: &mut Progress, unstored: &[Receipt], cx: &mut Context<'_>) {
+    fn ask_peers(&self, progress: &mut Progress, unstored: &[Receipt], cx: &mut Context<'_>) {
         let Self::Shared(receipts) = self else {
-            progress.witnesses = Witnesses::Absent;
+            progress.peer_copy = PeerCopy::Absent;
             return;
         };
         let receipts = if receipts.is_empty() { unstored } else { receipts };

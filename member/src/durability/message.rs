@@ -10,7 +10,7 @@ use chat::AlertRequest;
 use group::Group;
 use history::MessageId;
 
-use super::wait::{Context, Progress, Witnesses, Write};
+use super::wait::{Context, PeerCopy, Progress, Write};
 use crate::barrier::Barrier;
 use crate::reports::NotStored;
 
@@ -18,7 +18,7 @@ use crate::reports::NotStored;
 pub(super) const SAY_TIMEOUT: Duration = Duration::from_secs(25);
 
 /// How long this member's disk may take before the peers are asked for theirs too.
-const DISK_PATIENCE: Duration = Duration::from_millis(250);
+const DISK_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// How long a peer may take to say whether it has a message in memory.
 const QUESTION_TIMEOUT: Duration = Duration::from_millis(500);
@@ -54,7 +54,7 @@ impl Message {
         if !cx.has_working_disk() && group.have_all_disks_failed() {
             return Some(Err(NotStored::DisksFailed));
         }
-        if progress.witnesses == Witnesses::Vouched || (is_confirmed && !cx.has_disk && !needs_witness(group)) {
+        if progress.peer_copy == PeerCopy::Vouched || (is_confirmed && !cx.has_disk && !needs_peer_copy(group)) {
             return Some(Ok(()));
         }
         if !cx.has_disk && !group.has_quorum() && group.reachable().next().is_none() {
@@ -90,16 +90,16 @@ impl Message {
         cx.group.has_quorum() && (self.goal == Goal::Confirmed || (cx.has_working_disk() && is_only_voter()))
     }
 
-    /// Asks this member's disk, and then the witnesses, again and again.
+    /// Asks this member's disk, and then the peers, again and again.
     fn seek_copy(&self, progress: &mut Progress, cx: &mut Context<'_>) {
         let now = cx.now.instant;
         let was_unsent = progress.own == Write::Unsent;
         progress.write(Barrier::Message { ticket: cx.ticket }, cx);
         if was_unsent && progress.own == Write::Pending {
-            progress.pause = Some(now + DISK_PATIENCE);
+            progress.pause = Some(now + DISK_TIMEOUT);
         }
         progress.handle_timeout(now);
-        if progress.pause.is_none() && progress.witnesses == Witnesses::Unasked {
+        if progress.pause.is_none() && progress.peer_copy == PeerCopy::Unasked {
             if cx.has_disk {
                 progress.ask_disks(&self.id, |_| true, self.deadline, cx);
             } else {
@@ -108,8 +108,8 @@ impl Message {
                 progress.await_answers(asked);
             }
         }
-        if matches!(progress.witnesses, Witnesses::Refused | Witnesses::Absent) {
-            progress.witnesses = Witnesses::Unasked;
+        if matches!(progress.peer_copy, PeerCopy::Refused | PeerCopy::Absent) {
+            progress.peer_copy = PeerCopy::Unasked;
             progress.pause = Some(now + QUESTION_INTERVAL);
         }
     }
@@ -127,6 +127,6 @@ fn has_disk_in_every_quorum(group: &Group) -> bool {
 /// Returns true if a confirmed message may be at this member alone, and another member could vouch for it.
 ///
 /// From three voters on, every quorum has two. A member that is the whole group has nobody to wait for.
-fn needs_witness(group: &Group) -> bool {
+fn needs_peer_copy(group: &Group) -> bool {
     group.voters() < 3 && (!group.has_quorum() || !group.partners().is_empty())
 }

@@ -4,7 +4,7 @@
 //! for them hears of success only once they are stored. For example, a script runs `folkmoot say` at a host that is cut
 //! off. The member shows the message, asks its disk for a sync, and answers when that is done.
 //!
-//! Every wait asks this member's disk first. If that is slow, broken or absent, it asks its *witnesses*, the peers that
+//! Every wait asks this member's disk first. If that is slow, broken or absent, it asks the peers that
 //! can vouch for a copy of their own. `wait` has those steps, and `message` and `change` say when each kind takes them.
 
 mod change;
@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 use std::time::Instant;
 
 use chat::{Chat, Receipt, TAG_ALERT};
-use group::extension::Extension;
+use group::layer::LayerInput;
 use group::tags::TAG_FLUSH;
 use group::{Group, Now};
 use history::MessageId;
@@ -61,7 +61,7 @@ enum Subject {
     Said(Message, u64),
     /// A message that another part of this member has posted.
     Posted(Message),
-    /// The records so far, for a peer that needs a witness.
+    /// The records so far, for a peer that needs a copy here.
     PeerChange(Requester),
     /// A message, for the same.
     PeerMessage(Message, Requester),
@@ -105,10 +105,9 @@ impl Durability {
     }
 
     /// Returns true if the input concerns nobody else.
-    pub(crate) fn handle_extension(&mut self, extension: &Extension, now: Instant) -> bool {
-        let Extension::Envelope(from, TAG_FLUSH, content) = extension else {
-            return self.disk_questions.handle_extension(extension)
-                || self.memory_questions.handle_extension(extension);
+    pub(crate) fn handle_input(&mut self, input: &LayerInput, now: Instant) -> bool {
+        let LayerInput::Envelope(from, TAG_FLUSH, content) = input else {
+            return self.disk_questions.handle_input(input) || self.memory_questions.handle_input(input);
         };
         let is_for_peer = |wait: &&Wait| matches!(wait.subject, Subject::PeerChange(_) | Subject::PeerMessage(..));
         if self.waits.values().filter(is_for_peer).count() >= MAX_PEER_WAITS {

@@ -1,4 +1,4 @@
-//! The steps that all waits share: a write to this member's disk, a pause, and questions to the witnesses.
+//! The steps that all waits share: a write to this member's disk, a pause, and questions to the peers.
 
 use std::time::Instant;
 
@@ -28,8 +28,8 @@ pub(super) struct Context<'a> {
 #[derive(Clone, Debug)]
 pub(super) struct Progress {
     pub(super) own: Write,
-    pub(super) witnesses: Witnesses,
-    /// The witnesses are not asked before this time.
+    pub(super) peer_copy: PeerCopy,
+    /// The peers are not asked before this time.
     pub(super) pause: Option<Instant>,
 }
 
@@ -45,7 +45,7 @@ pub(super) enum Write {
 
 /// The state of the questions to the peers.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Witnesses {
+pub(super) enum PeerCopy {
     Unasked,
     Asked {
         unanswered: usize,
@@ -60,7 +60,7 @@ pub(super) enum Witnesses {
 
 impl Progress {
     pub(super) fn new() -> Self {
-        Self { own: Write::Unsent, witnesses: Witnesses::Unasked, pause: None }
+        Self { own: Write::Unsent, peer_copy: PeerCopy::Unasked, pause: None }
     }
 
     /// Begins with a pause.
@@ -73,13 +73,13 @@ impl Progress {
     }
 
     pub(super) fn handle_answer(&mut self, has_vouched: bool) {
-        let Witnesses::Asked { unanswered } = self.witnesses else { return };
-        self.witnesses = if has_vouched {
-            Witnesses::Vouched
+        let PeerCopy::Asked { unanswered } = self.peer_copy else { return };
+        self.peer_copy = if has_vouched {
+            PeerCopy::Vouched
         } else if unanswered > 1 {
-            Witnesses::Asked { unanswered: unanswered - 1 }
+            PeerCopy::Asked { unanswered: unanswered - 1 }
         } else {
-            Witnesses::Refused
+            PeerCopy::Refused
         };
     }
 
@@ -93,17 +93,17 @@ impl Progress {
         }
     }
 
-    /// Asks those of the peers with a working disk that `is_witness` accepts to store something.
+    /// Asks those of the peers with a working disk that `is_suitable` accepts to store something.
     pub(super) fn ask_disks(
         &mut self,
         question: &impl Serialize,
-        is_witness: impl Fn(PeerId) -> bool,
+        is_suitable: impl Fn(PeerId) -> bool,
         deadline: Instant,
         cx: &mut Context<'_>,
     ) {
         let mut asked = 0;
         for peer in cx.group.reachable() {
-            if cx.disk_questions.reaches(peer) && cx.group.has_working_disk(peer) && is_witness(peer) {
+            if cx.disk_questions.reaches(peer) && cx.group.has_working_disk(peer) && is_suitable(peer) {
                 cx.disk_questions.ask(peer, question, cx.ticket, deadline, cx.outbox);
                 asked += 1;
             }
@@ -112,7 +112,7 @@ impl Progress {
     }
 
     pub(super) fn await_answers(&mut self, unanswered: usize) {
-        self.witnesses = if unanswered == 0 { Witnesses::Absent } else { Witnesses::Asked { unanswered } };
+        self.peer_copy = if unanswered == 0 { PeerCopy::Absent } else { PeerCopy::Asked { unanswered } };
     }
 
     /// Ends a pause that is over.

@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 use std::time::Instant;
 
 use chat::{Annotation, Chat, FileId, TAG_FILE_REQUEST};
-use group::extension::Extension;
+use group::layer::LayerInput;
 use group::service::Unready;
 use group::{Group, Now};
 use history::Earliest as _;
@@ -140,24 +140,24 @@ impl Files {
     }
 
     /// Follows the reachable peers and takes their answers. Returns true if the input concerns nobody else.
-    pub(crate) fn handle_extension(&mut self, extension: &Extension, group: &Group, now: Instant) -> bool {
-        match (extension, &mut self.repair) {
-            (Extension::Contact(_), Some(repair)) => repair.handle_contact(now),
+    pub(crate) fn handle_input(&mut self, input: &LayerInput, group: &Group, now: Instant) -> bool {
+        match (input, &mut self.repair) {
+            (LayerInput::Contact(_), Some(repair)) => repair.handle_contact(now),
             // A pass that began with the removal may still have counted that member's copies.
-            (Extension::Lost(peer), Some(repair)) if group.register().is_barred(*peer) => repair.handle_removal(now),
-            (Extension::Lost(_), Some(repair)) => repair.schedule(now),
+            (LayerInput::Lost(peer), Some(repair)) if group.register().is_barred(*peer) => repair.handle_removal(now),
+            (LayerInput::Lost(_), Some(repair)) => repair.schedule(now),
             _ => {}
         }
-        match (extension, &mut self.extras) {
-            (Extension::Contact(_), Some(extras)) => extras.schedule(now),
-            (Extension::Annotation(_, tag, content), Some(extras)) => {
+        match (input, &mut self.extras) {
+            (LayerInput::Contact(_), Some(extras)) => extras.schedule(now),
+            (LayerInput::Annotation(_, tag, content), Some(extras)) => {
                 if let Some(file) = Annotation::decode(*tag, content).and_then(|annotation| annotation.file) {
                     extras.handle_message(file.id, now);
                 }
             }
             _ => {}
         }
-        self.rpc.handle_extension(extension)
+        self.rpc.handle_input(input)
     }
 
     pub(crate) fn handle_list(&mut self, files: Vec<(FileId, u64)>, chat: &Chat) {
@@ -294,7 +294,7 @@ impl Files {
 
     fn poll_extras(&mut self, chat: &Chat, group: &Group, outbox: &mut Outbox, now: Now) -> bool {
         // A laptop learns only from its group that the voters are fixed. Those are always there, and hold the files.
-        if self.extras.is_some() && group.charter().is_some() {
+        if self.extras.is_some() && group.initial_config().is_some() {
             self.extras = None;
         }
         let Some(extras) = &mut self.extras else { return false };

@@ -4,10 +4,10 @@
 //! member, even at one that it has just started again. That command must succeed although the group was quicker.
 
 use chat::Update;
-use group::extension::Extension;
+use group::layer::LayerInput;
 use group::tags::TAG_HEALED;
 use group::{Group, Name};
-use history::Regime;
+use history::HistoryId;
 use overlay::PeerId;
 use serde::{Deserialize, Serialize};
 
@@ -21,7 +21,7 @@ const MAX_NAMES: usize = 64;
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(super) struct Record {
     /// The history that the last of them began.
-    pub(super) history: Regime<PeerId>,
+    pub(super) history: HistoryId<PeerId>,
     /// The last index that it kept of the history before.
     pub(super) kept_through: u64,
     /// The voters that they gave up, the latest last.
@@ -46,7 +46,7 @@ impl GivenUp {
     pub(super) fn announce(
         &mut self,
         news: Vec<Name>,
-        history: Regime<PeerId>,
+        history: HistoryId<PeerId>,
         kept_through: u64,
         group: &Group,
         outbox: &mut Outbox,
@@ -60,13 +60,13 @@ impl GivenUp {
     }
 
     /// Returns true if the input concerns nobody else.
-    pub(super) fn handle_extension(&mut self, extension: &Extension, group: &Group, outbox: &mut Outbox) -> bool {
-        if let Extension::Contact(peer) = extension
+    pub(super) fn handle_input(&mut self, input: &LayerInput, group: &Group, outbox: &mut Outbox) -> bool {
+        if let LayerInput::Contact(peer) = input
             && let Some(record) = self.current(group)
         {
             envelope::send(vec![*peer], TAG_HEALED, &Announcement { record: record.clone(), news: Vec::new() }, outbox);
         }
-        let Some((_, theirs)) = envelope::read::<Announcement>(extension, TAG_HEALED) else { return false };
+        let Some((_, theirs)) = envelope::read::<Announcement>(input, TAG_HEALED) else { return false };
         let is_later = match &self.record {
             // After a merge, the own record may be of a history that has lost, and whose number says nothing.
             Some(own) if own.history > theirs.record.history => self.current(group).is_none(),
@@ -96,6 +96,6 @@ impl GivenUp {
 
     /// Returns the record, if it is of this member's history.
     fn current(&self, group: &Group) -> Option<&Record> {
-        self.record.as_ref().filter(|record| Some(record.history) == group.history().log().regime())
+        self.record.as_ref().filter(|record| Some(record.history) == group.history().log().history_id())
     }
 }

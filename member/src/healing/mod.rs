@@ -24,7 +24,7 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use chat::Chat;
-use group::extension::Extension;
+use group::layer::LayerInput;
 use group::tags::TAG_ROLL_CALL;
 use group::{Event, Group, Name, Now};
 use history::Lineage;
@@ -33,7 +33,7 @@ use tracing::info;
 
 pub(crate) use self::given_up::GivenUp;
 use self::own_file::OwnFile;
-use self::roll_call::{Answer, Decision, Roll, View};
+use self::roll_call::{Decision, Roll, RollCallReply, View};
 pub use self::start::{fallbacks, is_port_reserved, unneeded};
 use crate::output::{FileAction, NetAction, Observation, Outbox, Output};
 pub use crate::presence::{ConfigPosition, Family, Found, PresenceFile};
@@ -91,7 +91,7 @@ struct Call {
     /// The files as they were found.
     found: Vec<Found>,
     deadline: Instant,
-    answers: Vec<(PeerId, Answer)>,
+    answers: Vec<(PeerId, RollCallReply)>,
 }
 
 impl Healing {
@@ -115,14 +115,14 @@ impl Healing {
     }
 
     /// Returns true if the input concerns nobody else.
-    pub(crate) fn handle_extension(&mut self, extension: &Extension, group: &Group, outbox: &mut Outbox) -> bool {
-        if let Extension::Envelope(from, TAG_ROLL_CALL, content) = extension {
+    pub(crate) fn handle_input(&mut self, input: &LayerInput, group: &Group, outbox: &mut Outbox) -> bool {
+        if let LayerInput::Envelope(from, TAG_ROLL_CALL, content) = input {
             if let Some((requester, ())) = Requester::read(*from, content) {
                 requester.answer(&answer_of(group), outbox);
             }
             return true;
         }
-        self.given_up.handle_extension(extension, group, outbox) || self.rpc.handle_extension(extension)
+        self.given_up.handle_input(input, group, outbox) || self.rpc.handle_input(input)
     }
 
     /// Takes the files of the groups with this group's name, or `None` if some could not be read.
@@ -186,9 +186,9 @@ impl Healing {
         }
         let log = group.history().log();
         match &self.stage {
-            Stage::TakingOver { from, gone, .. } if log.regime() != from.regime() => {
+            Stage::TakingOver { from, gone, .. } if log.history_id() != from.history_id() => {
                 // Another member's history may have replaced this one meanwhile.
-                if let Some(history) = log.regime().filter(|history| history.by.0 == log.me()) {
+                if let Some(history) = log.history_id().filter(|history| history.by.0 == log.me()) {
                     self.given_up.announce(gone.clone(), history, log.lineage().shared(from), group, outbox);
                 }
                 self.stop();
@@ -234,7 +234,7 @@ impl Healing {
     /// Returns true if the group lacks a quorum that the presence files might bring back.
     fn is_needed(&self, group: &Group) -> bool {
         let is_on_one_machine = self.own.as_ref().is_some_and(|own| !own.file().is_networked);
-        !group.has_quorum() && is_on_one_machine && group.charter().is_none() && group.is_member()
+        !group.has_quorum() && is_on_one_machine && group.initial_config().is_none() && group.is_member()
     }
 
     fn check_files(&self, found: &[Found], group: &Group) -> Roll {
@@ -301,21 +301,26 @@ impl Healing {
 /// Reads any bytes as a presence file, and as each message of healing.
 pub fn fuzz(bytes: &[u8]) {
     let _ = overlay::decode::<PresenceFile>(bytes);
-    let _ = overlay::decode::<Answer>(bytes);
+    let _ = overlay::decode::<RollCallReply>(bytes);
     let _ = overlay::decode::<given_up::Announcement>(bytes);
 }
 
-fn answer_of(group: &Group) -> Answer {
+fn answer_of(group: &Group) -> RollCallReply {
     let log = group.history().log();
-    Answer { leader: group.leader().map(|leader| leader.id), lineage: log.lineage().clone(), decided: log.decided() }
+    RollCallReply {
+        leader: group.leader().map(|leader| leader.id),
+        lineage: log.lineage().clone(),
+        decided: log.decided(),
+    }
 }
 
 /// Returns the member to which this leader should yield. Only those with presence files can heal the group.
 fn better_leader(found: &[Found], group: &Group) -> Option<PeerId> {
     let mut others = Vec::new();
     for peer in found.iter().map(|it| it.file.id) {
-        if let Some(theirs) = group.history().log().standing_of(peer) {
-            others.push((peer, Answer { leader: None, lineage: theirs.lineage.clone(), decided: theirs.decided }));
+        if let Some(theirs) = group.history().log().log_status_of(peer) {
+            others
+                .push((peer, RollCallReply { leader: None, lineage: theirs.lineage.clone(), decided: theirs.decided }));
         }
     }
     roll_call::better_leader(&answer_of(group), &others)

@@ -3,7 +3,7 @@
 use chat::Chat;
 use election::Epoch;
 use group::{Event, Group, LeftReason, Timestamp};
-use history::Regime;
+use history::HistoryId;
 use overlay::{Address, PeerId};
 
 use crate::holdback;
@@ -25,7 +25,7 @@ pub(super) struct OwnFile {
 /// A summary of all that the file depends on. It is compared several times for each message, so it must be cheap.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 struct Source {
-    history: Option<Regime<PeerId>>,
+    history: Option<HistoryId<PeerId>>,
     config_index: u64,
     undecided_configs: usize,
     roster: Option<(Epoch<PeerId>, u64)>,
@@ -88,7 +88,7 @@ impl OwnFile {
     fn source(&self, chat: &Chat, group: &Group) -> Source {
         let log = group.history().log();
         Source {
-            history: log.regime(),
+            history: log.history_id(),
             config_index: log.config().map_or(0, |(index, _)| index),
             undecided_configs: log.undecided_configs(),
             roster: group.roster_version(),

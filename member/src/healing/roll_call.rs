@@ -41,7 +41,7 @@ pub(super) enum Roll {
 
 /// A member's answer to the roll call.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(super) struct Answer {
+pub(super) struct RollCallReply {
     pub(super) leader: Option<PeerId>,
     pub(super) lineage: Lineage<PeerId>,
     /// The number of entries that it knows to be decided.
@@ -119,7 +119,7 @@ fn is_rival(one: &PresenceFile, other: &PresenceFile) -> bool {
 }
 
 /// Compares the answers of all present members with the leader's `own`.
-pub(super) fn check_answers(own: &Answer, answers: &[(PeerId, Answer)]) -> Decision {
+pub(super) fn check_answers(own: &RollCallReply, answers: &[(PeerId, RollCallReply)]) -> Decision {
     let mut decision = Decision::TakeOver;
     for (peer, theirs) in answers {
         // A newcomer has nothing that could be lost.
@@ -135,7 +135,7 @@ pub(super) fn check_answers(own: &Answer, answers: &[(PeerId, Answer)]) -> Decis
         }
         // The leader catches up by itself within its own history. But it enters a later one only behind a leader with a
         // quorum, as when the last leader was killed in the middle of its takeover.
-        if continues(theirs, own) && theirs.lineage.regime() != own.lineage.regime() {
+        if continues(theirs, own) && theirs.lineage.history_id() != own.lineage.history_id() {
             decision = Decision::YieldTo(*peer);
         } else {
             return Decision::Wait;
@@ -148,11 +148,11 @@ pub(super) fn check_answers(own: &Answer, answers: &[(PeerId, Answer)]) -> Decis
 ///
 /// Only a leader takes over, and only in its own history. Its disk may end with voters of long ago, or it may be in a
 /// rival history that lasted a moment. The members with the longer history could then heal it, but never get to.
-pub(super) fn better_leader(own: &Answer, others: &[(PeerId, Answer)]) -> Option<PeerId> {
-    let is_better = |theirs: &Answer| {
+pub(super) fn better_leader(own: &RollCallReply, others: &[(PeerId, RollCallReply)]) -> Option<PeerId> {
+    let is_better = |theirs: &RollCallReply| {
         let is_rival = theirs.lineage.founder() != own.lineage.founder();
         // Within its own history, the leader catches up by itself.
-        let is_elsewhere = theirs.lineage.regime() != own.lineage.regime();
+        let is_elsewhere = theirs.lineage.history_id() != own.lineage.history_id();
         own.decided < theirs.decided && is_elsewhere && (is_rival || continues(theirs, own))
     };
     let better = others.iter().filter(|(_, theirs)| is_better(theirs));
@@ -160,6 +160,6 @@ pub(super) fn better_leader(own: &Answer, others: &[(PeerId, Answer)]) -> Option
 }
 
 /// Returns true if the `longer` log has every decided entry of the `shorter` one.
-fn continues(longer: &Answer, shorter: &Answer) -> bool {
+fn continues(longer: &RollCallReply, shorter: &RollCallReply) -> bool {
     shorter.decided <= longer.decided && longer.lineage.agrees(&shorter.lineage, shorter.decided)
 }

@@ -3,11 +3,11 @@
 use std::cmp::Reverse;
 
 use group::Timestamp;
-use history::{Lineage, Regime};
+use history::{HistoryId, Lineage};
 use overlay::{Address, Incarnation, PeerId, PeerInfo};
 use uuid::Uuid;
 
-use super::roll_call::{Answer, Decision, Roll, View, better_leader, check_answers, check_files};
+use super::roll_call::{Decision, Roll, RollCallReply, View, better_leader, check_answers, check_files};
 use super::{ConfigPosition, Family, Found, PresenceFile, fallbacks, is_port_reserved, unneeded};
 
 const ADA: u16 = 1;
@@ -81,9 +81,9 @@ fn a_voter_that_has_ended_in_a_rival_history_is_gone_but_not_one_beside_a_restor
 
 #[test]
 fn a_leader_without_proof_yields_only_to_a_longer_history_that_it_cannot_learn() {
-    let founded_by = |founder| Lineage::known_from(1, Regime::founded(id(founder)));
-    let taken_over_at = |index| founded_by(ADA).then(&[(index, Regime { number: 1, by: Reverse(id(DEE)) })]);
-    let own = Answer { leader: None, lineage: founded_by(ADA), decided: 10 };
+    let founded_by = |founder| Lineage::known_from(1, HistoryId::founded(id(founder)));
+    let taken_over_at = |index| founded_by(ADA).then(&[(index, HistoryId { number: 1, by: Reverse(id(DEE)) })]);
+    let own = RollCallReply { leader: None, lineage: founded_by(ADA), decided: 10 };
     for (lineage, decided, yields) in [
         (founded_by(DEE), 11, true),
         (founded_by(DEE), 10, false),
@@ -91,7 +91,7 @@ fn a_leader_without_proof_yields_only_to_a_longer_history_that_it_cannot_learn()
         (taken_over_at(5), 20, false),
         (founded_by(ADA), 20, false),
     ] {
-        let theirs = Answer { leader: None, lineage, decided };
+        let theirs = RollCallReply { leader: None, lineage, decided };
         assert_eq!(better_leader(&own, &[(id(DEE), theirs.clone())]).is_some(), yields, "{theirs:?}");
     }
 }
@@ -125,10 +125,10 @@ fn the_roll_call_waits_for_everybody_who_may_know_more() {
 
 #[test]
 fn the_leader_takes_over_only_if_its_log_has_all_that_the_others_have_decided() {
-    let regime = |founder| Regime::founded(id(founder));
-    let answer = |leader, founder, decided| Answer {
+    let history_id = |founder| HistoryId::founded(id(founder));
+    let answer = |leader, founder, decided| RollCallReply {
         leader: Some(id(leader)),
-        lineage: Lineage::known_from(1, regime(founder)),
+        lineage: Lineage::known_from(1, history_id(founder)),
         decided,
     };
     for (theirs, expected) in [

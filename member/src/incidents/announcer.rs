@@ -14,12 +14,12 @@ use std::collections::{BTreeSet, VecDeque};
 use std::time::{Duration, Instant};
 
 use chat::{Annotation, Chat, MessageKey, Person};
-use group::extension::{self, Extension};
+use group::layer::{self, LayerInput};
 use group::service::RunState;
 use group::{Group, Now, Timestamp};
 use history::{Entry, Index};
 
-use super::report::{Report, verbatim};
+use super::report::{IncidentText, verbatim};
 use super::runs;
 use crate::work::{STALL_AFTER, Streak, WorkStatus};
 
@@ -68,8 +68,8 @@ struct WorkNews {
 
 impl Announcer {
     /// Learns the serial numbers of all members' news about the work, including this member's own.
-    pub(super) fn handle_extension(&mut self, extension: &Extension) {
-        let Extension::Annotation(_, tag, content) = extension else { return };
+    pub(super) fn handle_input(&mut self, input: &LayerInput) {
+        let LayerInput::Annotation(_, tag, content) = input else { return };
         let Some(annotation) = Annotation::decode(*tag, content) else { return };
         if let Some((OF_WORK, key)) = annotation.key {
             self.serial = self.serial.max(u128::from_be_bytes(key.0));
@@ -77,7 +77,7 @@ impl Announcer {
     }
 
     /// Queues the report of a run, unless it waits already or the queue is full.
-    pub(super) fn add_run(&mut self, report: Report, now: Instant) {
+    pub(super) fn add_run(&mut self, report: IncidentText, now: Instant) {
         let key = (OF_RUNS, report.key);
         let is_waiting = self.runs.iter().any(|waiting| waiting.key == key);
         if !is_waiting && self.runs.len() < MAX_WAITING {
@@ -214,15 +214,15 @@ fn serial_of_trouble(ran_since: Timestamp) -> u128 {
 }
 
 /// Returns the reports that the chat lacks about runs that have ended, as far as the log in memory can tell.
-pub(super) fn unannounced(group: &Group, now: Now) -> Vec<Report> {
+pub(super) fn unannounced(group: &Group, now: Now) -> Vec<IncidentText> {
     let log = group.history().log();
     let mut ids_in_memory = BTreeSet::new();
     let mut posted_keys = BTreeSet::new();
     for index in (log.first_in_memory()..=log.decided()).filter_map(Index::new) {
         let Some(entry) = log.get(index) else { continue };
-        let Entry::Line(message) = &*entry else { continue };
+        let Entry::Record(message) = &*entry else { continue };
         ids_in_memory.insert(message.id);
-        if let Some((tag, content)) = extension::annotation(&message.body)
+        if let Some((tag, content)) = layer::annotation(&message.body)
             && let Some(annotation) = Annotation::decode(tag, content)
             && let Some(key) = annotation.key
         {
@@ -230,7 +230,7 @@ pub(super) fn unannounced(group: &Group, now: Now) -> Vec<Report> {
         }
     }
 
-    let is_posted = |report: &Report| posted_keys.contains(&(OF_RUNS, report.key));
+    let is_posted = |report: &IncidentText| posted_keys.contains(&(OF_RUNS, report.key));
     let mut reports = Vec::new();
     for recorded in group.runs(|state| state != RunState::Running) {
         // An announcement follows the run's claim. If the claim has left memory, the announcement may have too.

@@ -17,7 +17,7 @@ use std::time::{Duration, Instant};
 use group::service::RunKey;
 use group::{Group, Now};
 
-use super::report::{Report, verbatim};
+use super::report::{IncidentText, verbatim};
 use crate::claims::{Alarm, Miss, Misses};
 use crate::verdict::MissedRun;
 
@@ -58,7 +58,7 @@ impl MissWatch {
     }
 
     /// Takes back the alarms that have proved wrong, and raises those that are due. Returns the reports of both.
-    pub(super) fn review(&mut self, misses: &mut Misses, group: &Group, now: Now) -> Vec<Report> {
+    pub(super) fn review(&mut self, misses: &mut Misses, group: &Group, now: Now) -> Vec<IncidentText> {
         let is_current = group.readiness(now.instant).is_ok();
         if !is_current {
             self.current_since = None;
@@ -106,7 +106,7 @@ impl MissWatch {
     }
 
     /// Raises an alarm for the misses that are due for it. Returns their reports, within the daily limit.
-    fn raise(&mut self, alarm: Alarm, misses: &mut Misses, group: &Group, now: Instant) -> Vec<Report> {
+    fn raise(&mut self, alarm: Alarm, misses: &mut Misses, group: &Group, now: Instant) -> Vec<IncidentText> {
         let is_due = |miss: &Miss| self.is_due(miss, alarm, misses, now);
         if !misses.iter().any(is_due) {
             return Vec::new();
@@ -171,7 +171,7 @@ fn silence_old_misses(misses: &mut Misses, group: &Group, now: Now) {
 }
 
 /// Takes back the alarms for runs that have started after all, and returns the reports that say so.
-fn corrections(misses: &mut Misses, group: &Group) -> Vec<Report> {
+fn corrections(misses: &mut Misses, group: &Group) -> Vec<IncidentText> {
     let mut started = Vec::new();
     let mut reports = Vec::new();
     for miss in misses.iter().filter(|miss| miss.alarm != Alarm::None) {
@@ -185,7 +185,7 @@ fn corrections(misses: &mut Misses, group: &Group) -> Vec<Report> {
             None if group.old_run(key).is_some() => "has started after all".into(),
             None => continue,
         };
-        reports.push(Report::new(&(key, Alarm::None), &miss.run.title(), &news));
+        reports.push(IncidentText::new(&(key, Alarm::None), &miss.run.title(), &news));
         started.push(key);
     }
     for key in started {
@@ -203,9 +203,9 @@ fn predates_takeover(run: &MissedRun, group: &Group) -> bool {
 }
 
 /// Returns the report of a miss. A suspicion and its confirmation have the same key, so the chat gets only the first.
-fn describe(run: &MissedRun, is_certain: bool, is_last_of_day: bool) -> Report {
+fn describe(run: &MissedRun, is_certain: bool, is_last_of_day: bool) -> IncidentText {
     let doubt = if is_certain { "" } else { ", unless a host out of reach has started it" };
     let rest = if is_last_of_day { "; see `folkmoot runs` for further misses of this job that day" } else { "" };
     let news = format!("was missed{doubt}: at {}, {}{rest}", run.host, verbatim(&run.reason));
-    Report::new(&run.key, &run.title(), &news)
+    IncidentText::new(&run.key, &run.title(), &news)
 }

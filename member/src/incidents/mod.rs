@@ -20,14 +20,14 @@ mod runs;
 use std::time::{Duration, Instant};
 
 use chat::Chat;
-use group::extension::Extension;
+use group::layer::LayerInput;
 use group::service::RunState;
 use group::{Group, Now};
 use tracing::warn;
 
 use self::announcer::Announcer;
 use self::misses::MissWatch;
-use self::report::Report;
+use self::report::IncidentText;
 use self::runs::RunWatch;
 use crate::claims::Claims;
 use crate::work::Work;
@@ -70,16 +70,16 @@ impl Incidents {
     }
 
     /// Shows the announcer an input, from which it learns what the members have posted.
-    pub(crate) fn handle_extension(&mut self, extension: &Extension) {
+    pub(crate) fn handle_input(&mut self, input: &LayerInput) {
         if let Some(announcer) = &mut self.announcer {
-            announcer.handle_extension(extension);
+            announcer.handle_input(input);
         }
     }
 
     /// Looks for incidents and reports them, if a review is due. Returns true if anything was reported or posted.
     pub(crate) fn poll(&mut self, work: &Work, claims: &mut Claims, chat: &Chat, group: &mut Group, now: Now) -> bool {
-        // Only a group with fixed voters, which has a charter, has runs and work.
-        if now.instant < self.next_review || group.charter().is_none() {
+        // Only a group with fixed voters, which has an initial configuration, has runs and work.
+        if now.instant < self.next_review || group.initial_config().is_none() {
             return false;
         }
         self.next_review = now.instant + INTERVAL;
@@ -117,7 +117,7 @@ impl Incidents {
 
     /// Counts the runs that have failed or been lost since the last review. Returns the corrections of earlier reports,
     /// followed by the reports of those runs.
-    fn review_runs(&mut self, claims: &mut Claims, group: &Group, now: Now) -> Vec<Report> {
+    fn review_runs(&mut self, claims: &mut Claims, group: &Group, now: Now) -> Vec<IncidentText> {
         let mut reports = self.runs.corrections(group);
         for recorded in self.runs.review(group, now) {
             match recorded.run.state {

@@ -11,13 +11,13 @@ use group::text::escape;
 use serde::Serialize;
 
 #[derive(Clone, Debug)]
-pub(super) struct Report {
+pub(super) struct IncidentText {
     /// The same at every member that reports the same event.
     pub(super) key: MessageKey,
     pub(super) text: String,
 }
 
-impl Report {
+impl IncidentText {
     /// Builds the sentence "the run `title` `news`". The key depends only on the encoding of `event`.
     pub(super) fn new(event: &impl Serialize, title: &str, news: &str) -> Self {
         let hash = blake3::hash(&overlay::encode(event).expect("a run fits a message"));

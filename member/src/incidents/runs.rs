@@ -15,7 +15,7 @@ use group::service::{RecordedRun, Run, RunKey, RunState};
 use group::{Group, Now};
 use history::MessageId;
 
-use super::report::Report;
+use super::report::IncidentText;
 
 /// How long a run's member may be away before the run is reported as lost. A restart takes less.
 const LOST_AFTER: Duration = Duration::from_secs(30);
@@ -120,7 +120,7 @@ impl RunWatch {
     }
 
     /// Describes a run that a review has found. If it is lost, later [`corrections`](Self::corrections) watch it.
-    pub(super) fn report(&mut self, recorded: &RecordedRun, group: &Group) -> Report {
+    pub(super) fn report(&mut self, recorded: &RecordedRun, group: &Group) -> IncidentText {
         if recorded.run.state != RunState::Lost {
             return describe(recorded, 0);
         }
@@ -135,7 +135,7 @@ impl RunWatch {
     }
 
     /// Returns the reports that take back losses that have proved wrong.
-    pub(super) fn corrections(&mut self, group: &Group) -> Vec<Report> {
+    pub(super) fn corrections(&mut self, group: &Group) -> Vec<IncidentText> {
         let mut reports = Vec::new();
         let mut closed = Vec::new();
         for (&(key, claim), loss) in &mut self.losses {
@@ -191,7 +191,7 @@ impl Loss {
     }
 
     /// Returns the correction for a claim that has left the record, unless it may merely have expired.
-    fn report_if_withdrawn(&self, group: &Group) -> Option<Report> {
+    fn report_if_withdrawn(&self, group: &Group) -> Option<IncidentText> {
         let Run { claim, runner, .. } = &self.recorded.run;
         // Only the runner's own member withdraws a claim, and only if the run never began.
         let is_runner_back = group.roster().any(|member| member.name == runner);
@@ -199,12 +199,16 @@ impl Loss {
             return None;
         }
         let news = format!("at {runner} is not lost after all: it never began there");
-        Some(Report::new(claim, &self.recorded.title(), &news))
+        Some(IncidentText::new(claim, &self.recorded.title(), &news))
     }
 }
 
 /// Returns the report that the chat lacks about a recent run whose end is in the log.
-pub(super) fn overdue_report(recorded: &RecordedRun, is_posted: impl Fn(&Report) -> bool, now: Now) -> Option<Report> {
+pub(super) fn overdue_report(
+    recorded: &RecordedRun,
+    is_posted: impl Fn(&IncidentText) -> bool,
+    now: Now,
+) -> Option<IncidentText> {
     if RECENT <= age(&recorded.run, now) {
         return None;
     }
@@ -226,7 +230,7 @@ pub(super) fn overdue_report(recorded: &RecordedRun, is_posted: impl Fn(&Report)
 }
 
 /// Returns the report of a run's present state. A run that is well is described only to correct a loss.
-fn describe(recorded: &RecordedRun, reversals: u32) -> Report {
+fn describe(recorded: &RecordedRun, reversals: u32) -> IncidentText {
     let run = &recorded.run;
     let fate = match run.state {
         RunState::Running => "is not lost after all: it is still running".into(),
@@ -237,9 +241,9 @@ fn describe(recorded: &RecordedRun, reversals: u32) -> Report {
     let news = format!("at {} {fate}", run.runner);
     if reversals == 0 {
         // The latest release derives this key from the run alone, and both versions must post one message.
-        Report::new(run, &recorded.title(), &news)
+        IncidentText::new(run, &recorded.title(), &news)
     } else {
-        Report::new(&(run, reversals), &recorded.title(), &news)
+        IncidentText::new(&(run, reversals), &recorded.title(), &news)
     }
 }
 

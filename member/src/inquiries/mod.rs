@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use group::delay::Delay;
-use group::extension::Extension;
+use group::layer::LayerInput;
 use group::tags::TAG_INQUIRY;
 use group::{Event, Group, Name, Now, Timestamp};
 use overlay::PeerId;
@@ -150,17 +150,17 @@ impl Inquiries {
     }
 
     /// Returns true if the input concerns nobody else.
-    pub(crate) fn handle_extension(
+    pub(crate) fn handle_input(
         &mut self,
-        extension: &Extension,
+        input: &LayerInput,
         work: &Work,
         group: &Group,
         outbox: &mut Outbox,
         now: Now,
     ) -> bool {
-        let Extension::Envelope(from, TAG_INQUIRY, content) = extension else {
-            self.needs_review |= matches!(extension, Extension::Contact(_));
-            return self.rpc.handle_extension(extension);
+        let LayerInput::Envelope(from, TAG_INQUIRY, content) = input else {
+            self.needs_review |= matches!(input, LayerInput::Contact(_));
+            return self.rpc.handle_input(input);
         };
         match Requester::read(*from, content) {
             Some((requester, Question::Findings)) if self.requesters.len() < MAX_REQUESTERS => {

@@ -6,8 +6,8 @@
 //! - **Is it recent enough?** If Ana has written a key at host a, Ben's read at b must see that. So the read waits for
 //!   a [`Barrier`].
 //! - **Is a fencing token of the present history?** A *takeover* is a person's decision to go on without lost voters,
-//!   and begins a new *history* (a `Regime`). A lock's token is a `Ballot` whose `regime` names the history of the
-//!   grant, and whose `round` is the log index of the grant.
+//!   and begins a new *history* (a `HistoryId`). A lock's token is a `Ballot` whose `history_id` names the history of
+//!   the grant, and whose `round` is the log index of the grant.
 //!
 //! The context also collects when the member must poll again, so the parts keep no timers of their own. A *poll* is one
 //! turn in which the member acts on its inputs. It does no I/O, and leaves its outputs in the *outbox*. A *hold* is one
@@ -16,7 +16,7 @@
 use std::time::{Duration, Instant};
 
 use group::{Group, Now};
-use history::{Ballot, Lineage, MessageId, Regime};
+use history::{Ballot, HistoryId, Lineage, MessageId};
 use keyspace::{Command, Keyspace};
 use overlay::PeerId;
 
@@ -115,7 +115,7 @@ impl<'a> Context<'a> {
 
     /// Returns true if a token was issued before the takeover that began the present history.
     pub(super) fn predates_takeover(&self, token: Ballot<PeerId>) -> bool {
-        self.group.history().log().regime().is_some_and(|history| predates(token, history))
+        self.group.history().log().history_id().is_some_and(|history| predates(token, history))
     }
 
     /// Returns true if a takeover has carried the grant of this token over into its new history. That moves the grant
@@ -131,7 +131,7 @@ impl<'a> Context<'a> {
     pub(super) fn leaders_lineage(&self) -> Option<&Lineage<PeerId>> {
         let log = self.group.history().log();
         let leader = self.group.leader()?.id;
-        if leader == log.me() { Some(log.lineage()) } else { Some(&log.standing_of(leader)?.lineage) }
+        if leader == log.me() { Some(log.lineage()) } else { Some(&log.log_status_of(leader)?.lineage) }
     }
 
     /// Returns the error for a request that has got nowhere, such as the lack of a quorum.
@@ -150,9 +150,9 @@ impl<'a> Context<'a> {
 }
 
 /// Returns true if a token is of an earlier history than this one.
-fn predates(token: Ballot<PeerId>, history: Regime<PeerId>) -> bool {
+fn predates(token: Ballot<PeerId>, history: HistoryId<PeerId>) -> bool {
     // A history's number counts takeovers, and may also have a *stamp* with the time in its high bits. After a restore
     // from a backup, an old token's stamp can be later than that of the history, so the counts are compared on their
     // own too.
-    token.regime < history || token.regime.unstamped() < history.unstamped()
+    token.history_id < history || token.history_id.unstamped() < history.unstamped()
 }

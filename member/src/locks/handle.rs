@@ -33,9 +33,9 @@ pub(super) fn predates(id: SessionId, token: Fence) -> bool {
 }
 
 /// Returns the number of takeovers before a ballot's history. A `Fence` is a ballot or a fencing token, and its
-/// `regime` names its history by that number, with a time stamp in the high bits, which is left out here.
+/// `history_id` names its history by that number, with a time stamp in the high bits, which is left out here.
 fn takeovers(fence: Fence) -> u64 {
-    fence.regime.unstamped().number
+    fence.history_id.unstamped().number
 }
 
 /// Returns the id that consists of `secret` and four bytes of checksum.

@@ -48,7 +48,7 @@ mod writes;
 
 use std::time::{Duration, Instant};
 
-use group::extension::Extension;
+use group::layer::LayerInput;
 use group::service::{Excerpt, Machine};
 use group::{Group, Name, Now};
 use keyspace::{Command, Operation, Query, SessionId, Usage};
@@ -168,8 +168,8 @@ impl Locks {
     }
 
     /// Takes a message from another member if it is a renewal or the answer to one. Returns true if it was.
-    pub(crate) fn handle_extension(&mut self, extension: &Extension) -> bool {
-        let Some((from, message)) = envelope::read(extension, TAG_RENEWAL) else { return false };
+    pub(crate) fn handle_input(&mut self, input: &LayerInput) -> bool {
+        let Some((from, message)) = envelope::read(input, TAG_RENEWAL) else { return false };
         self.renewals.receive(from, message);
         true
     }

@@ -36,7 +36,7 @@ impl LockOptions {
     /// Returns the defaults for a group: the TTL grows to three of its timeouts, which are longer over slow links.
     pub fn for_group(group: &Group) -> Self {
         let usual = Self::default();
-        Self { ttl: (group.patience() * TTL_TIMEOUTS).clamp(usual.ttl, MAX_TTL), ..usual }
+        Self { ttl: (group.adaptive_timeout() * TTL_TIMEOUTS).clamp(usual.ttl, MAX_TTL), ..usual }
     }
 
     /// Returns the terms of the *session*, the place in the lock's queue, with which the member called `member` holds

@@ -5,7 +5,7 @@
 //! that, and `for_each_part!` lists everything that has it.
 //!
 //! For example, an author corrects a message. [`Durability`] is then no longer idle, so it is polled. It asks another
-//! member whether that has the correction, and sets a timer of 5 s. The answer arrives in `handle_extension`, and the next
+//! member whether that has the correction, and sets a timer of 5 s. The answer arrives in `handle_input`, and the next
 //! poll tells the author. Then the part is idle again, and the member skips it.
 //!
 //! To add a part, give `Member` a field for it, implement [`Part`] here, and put it in the list.
@@ -13,7 +13,7 @@
 use std::time::Instant;
 
 use group::Now;
-use group::extension::Extension;
+use group::layer::LayerInput;
 use history::Earliest as _;
 
 use super::Member;
@@ -109,7 +109,7 @@ pub(super) trait Part {
     /// Looks at a message from another member, or at a change of the reachable members.
     ///
     /// Returns true if the message was for this part alone. A change of the members always goes on to the other parts.
-    fn handle_extension(_member: &mut Member, _extension: &Extension, _now: Now) -> bool {
+    fn handle_input(_member: &mut Member, _input: &LayerInput, _now: Now) -> bool {
         false
     }
 }
@@ -156,8 +156,8 @@ impl Part for Work {
         member.work.poll_timeout()
     }
 
-    fn handle_extension(member: &mut Member, extension: &Extension, now: Now) -> bool {
-        member.work.handle_extension(extension, &mut member.outbox, now.instant)
+    fn handle_input(member: &mut Member, input: &LayerInput, now: Now) -> bool {
+        member.work.handle_input(input, &mut member.outbox, now.instant)
     }
 }
 
@@ -202,14 +202,14 @@ impl Part for Replica {
         of_replica.earliest(of_locks)
     }
 
-    fn handle_extension(member: &mut Member, extension: &Extension, _now: Now) -> bool {
+    fn handle_input(member: &mut Member, input: &LayerInput, _now: Now) -> bool {
         if let Some(replica) = &mut member.replica
-            && replica.handle_extension(extension)
+            && replica.handle_input(input)
         {
             return true;
         }
         match &mut member.locks {
-            Some(locks) => locks.handle_extension(extension),
+            Some(locks) => locks.handle_input(input),
             None => false,
         }
     }
@@ -244,8 +244,8 @@ impl Part for Claims {
         member.claims.poll_timeout()
     }
 
-    fn handle_extension(member: &mut Member, extension: &Extension, now: Now) -> bool {
-        member.claims.handle_extension(extension, &member.group, &mut member.outbox, now)
+    fn handle_input(member: &mut Member, input: &LayerInput, now: Now) -> bool {
+        member.claims.handle_input(input, &member.group, &mut member.outbox, now)
     }
 }
 
@@ -260,8 +260,8 @@ impl Part for Incidents {
         None
     }
 
-    fn handle_extension(member: &mut Member, extension: &Extension, _now: Now) -> bool {
-        member.incidents.handle_extension(extension);
+    fn handle_input(member: &mut Member, input: &LayerInput, _now: Now) -> bool {
+        member.incidents.handle_input(input);
         false
     }
 }
@@ -281,8 +281,8 @@ impl Part for Alerts {
         member.alerts.poll_timeout()
     }
 
-    fn handle_extension(member: &mut Member, extension: &Extension, now: Now) -> bool {
-        member.alerts.handle_extension(extension, &member.group, &mut member.outbox, now.instant)
+    fn handle_input(member: &mut Member, input: &LayerInput, now: Now) -> bool {
+        member.alerts.handle_input(input, &member.group, &mut member.outbox, now.instant)
     }
 }
 
@@ -316,8 +316,8 @@ impl Part for Backfill {
         member.backfill.poll_timeout()
     }
 
-    fn handle_extension(member: &mut Member, extension: &Extension, _now: Now) -> bool {
-        member.backfill.handle_extension(extension)
+    fn handle_input(member: &mut Member, input: &LayerInput, _now: Now) -> bool {
+        member.backfill.handle_input(input)
     }
 }
 
@@ -351,8 +351,8 @@ impl Part for Takeovers {
         member.takeovers.poll_timeout()
     }
 
-    fn handle_extension(member: &mut Member, extension: &Extension, now: Now) -> bool {
-        member.takeovers.handle_extension(extension, member.chat.get_mut(), &mut member.group, &mut member.outbox, now)
+    fn handle_input(member: &mut Member, input: &LayerInput, now: Now) -> bool {
+        member.takeovers.handle_input(input, member.chat.get_mut(), &mut member.group, &mut member.outbox, now)
     }
 }
 
@@ -370,8 +370,8 @@ impl Part for Healing {
         member.healing.poll_timeout()
     }
 
-    fn handle_extension(member: &mut Member, extension: &Extension, _now: Now) -> bool {
-        member.healing.handle_extension(extension, &member.group, &mut member.outbox)
+    fn handle_input(member: &mut Member, input: &LayerInput, _now: Now) -> bool {
+        member.healing.handle_input(input, &member.group, &mut member.outbox)
     }
 }
 
@@ -389,8 +389,8 @@ impl Part for Files {
         member.files.poll_timeout()
     }
 
-    fn handle_extension(member: &mut Member, extension: &Extension, now: Now) -> bool {
-        member.files.handle_extension(extension, &member.group, now.instant)
+    fn handle_input(member: &mut Member, input: &LayerInput, now: Now) -> bool {
+        member.files.handle_input(input, &member.group, now.instant)
     }
 }
 
@@ -439,8 +439,8 @@ impl Part for People {
         member.people.poll_timeout()
     }
 
-    fn handle_extension(member: &mut Member, extension: &Extension, now: Now) -> bool {
-        member.with_people(now, |people, cx| people.handle_extension(extension, cx))
+    fn handle_input(member: &mut Member, input: &LayerInput, now: Now) -> bool {
+        member.with_people(now, |people, cx| people.handle_input(input, cx))
     }
 }
 
@@ -464,8 +464,8 @@ impl Part for Durability {
         member.durability.poll_timeout()
     }
 
-    fn handle_extension(member: &mut Member, extension: &Extension, now: Now) -> bool {
-        member.durability.handle_extension(extension, now.instant)
+    fn handle_input(member: &mut Member, input: &LayerInput, now: Now) -> bool {
+        member.durability.handle_input(input, now.instant)
     }
 }
 
@@ -483,8 +483,8 @@ impl Part for Inquiries {
         member.inquiries.poll_timeout()
     }
 
-    fn handle_extension(member: &mut Member, extension: &Extension, now: Now) -> bool {
-        member.inquiries.handle_extension(extension, &member.work, &member.group, &mut member.outbox, now)
+    fn handle_input(member: &mut Member, input: &LayerInput, now: Now) -> bool {
+        member.inquiries.handle_input(input, &member.work, &member.group, &mut member.outbox, now)
     }
 }
 
@@ -531,8 +531,8 @@ impl Housekeeping {
         {
             return Some(Output::Disk(DiskAction::MeasureLog));
         }
-        if let Some(duty) = member.group.poll_duty() {
-            return Some(duty.into());
+        if let Some(action) = member.group.poll_driver_action() {
+            return Some(action.into());
         }
         if member.group.poll_disk_probe() {
             return Some(Output::Disk(DiskAction::Probe));

@@ -10,7 +10,7 @@
 use std::time::Instant;
 
 use group::Now;
-use group::extension::Extension;
+use group::layer::LayerInput;
 use history::Earliest as _;
 
 use super::Member;
@@ -78,8 +78,8 @@ impl Member {
         self.choice.refuse_other(&self.work, &self.group, &mut self.outbox);
         self.review_level(now);
         let output = self.group.poll_output();
-        while let Some(extension) = self.group.poll_extension() {
-            self.route(extension, now);
+        while let Some(input) = self.group.poll_layer_input() {
+            self.route(input, now);
         }
         self.chat.drain_actions(&mut self.outbox);
         match output {
@@ -154,18 +154,18 @@ impl Member {
     }
 
     /// Gives a message from another member to the part that it is for, and a change of the reachable members to all.
-    fn route(&mut self, extension: Extension, now: Now) {
-        if let Extension::Skipped(session, numbers) = extension {
+    fn route(&mut self, input: LayerInput, now: Now) {
+        if let LayerInput::Skipped(session, numbers) = input {
             return self.board.handle_skipped(session, numbers);
         }
-        self.embargo.handle_extension(&extension);
+        self.embargo.handle_input(&input);
         for_each_part!(P, {
-            let is_taken = <P as Part>::handle_extension(self, &extension, now);
+            let is_taken = <P as Part>::handle_input(self, &input, now);
             if is_taken {
                 return;
             }
         });
         // The chat comes last, because it passes on to the driver whatever it does not take itself.
-        self.chat.handle_extension(extension, &mut self.outbox, now);
+        self.chat.handle_input(input, &mut self.outbox, now);
     }
 }

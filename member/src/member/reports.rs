@@ -5,7 +5,7 @@ use std::time::Duration;
 use group::{Group, Now};
 
 use super::Member;
-use crate::catch_up::CatchUp;
+use crate::catch_up::ReadBarrier;
 use crate::inquiries::Inquiries;
 use crate::operations::{Operation, Operations};
 #[cfg(doc)]
@@ -47,7 +47,7 @@ impl Reports<'_> {
         if !self.group.has_quorum() && !self.group.missing_voters().is_empty() && self.group.leader().is_some() {
             return self.outbox.push_back(Output::Answer(request, Answer::CaughtUp(None)));
         }
-        self.operations.add(request, Operation::CatchUp(CatchUp::begin(CATCH_UP_TIMEOUT, self.group, now)));
+        self.operations.add(request, Operation::CatchUp(ReadBarrier::begin(CATCH_UP_TIMEOUT, self.group, now)));
     }
 
     /// Asks the other hosts for their findings. [`Answer::HostsAnswered`] follows.

@@ -86,7 +86,7 @@ impl Member {
         reason: Option<&str>,
         now: Now,
     ) -> Result<(), ClaimError> {
-        self.group.charter().ok_or(ClaimError::NeedsVoters)?;
+        self.group.initial_config().ok_or(ClaimError::NeedsVoters)?;
         if let Some(claim) = claim {
             self.claims.withdraw_earlier(request, (name.key(), claim), &self.group);
         }

@@ -12,7 +12,7 @@ pub(crate) use self::handover::Handover;
 pub(crate) use self::upgrade::Upgrade;
 pub(crate) use self::voters::{VoterChange, has_passed};
 use crate::backfill::Backfill;
-use crate::catch_up::CatchUp;
+use crate::catch_up::ReadBarrier;
 use crate::output::{Answer, Outbox, Output};
 use crate::work::Work;
 
@@ -22,7 +22,7 @@ pub(crate) struct Operations(Vec<(u64, Operation)>);
 
 #[derive(Clone, Debug)]
 pub(crate) enum Operation {
-    CatchUp(CatchUp),
+    CatchUp(ReadBarrier),
     Handover(Handover),
     Upgrade(Upgrade),
     Voters(VoterChange),

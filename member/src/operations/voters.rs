@@ -49,7 +49,7 @@ enum Phase {
 
 impl VoterChange {
     pub(crate) fn begin(count: VoterCount, group: &mut Group, now: Now) -> Result<Self, VotersError> {
-        group.charter().ok_or(VotersError::NeedsVoters)?;
+        group.initial_config().ok_or(VotersError::NeedsVoters)?;
         let barrier = group.request_barrier(now);
         let deadline = now.instant + confirm_timeout(group);
         Ok(Self { count, phase: Phase::CatchingUp { barrier, deadline } })

@@ -2,12 +2,12 @@
 //!
 //! The member never waits for its disk. An action that has a result names the method that takes it: after a
 //! [`DiskAction::Write`], for example, the driver calls `Member::handle_written`. A driver without a disk drops all
-//! actions, except that it reports a charter or an origin as stored at once.
+//! actions, except that it reports an initial configuration or an origin as stored at once.
 
 use std::ops::Range;
 
 use chat::{ArchivePage, Eraser, Record};
-use group::service::{Charter, Origin, UpgradeRecord, WitnessRecord};
+use group::service::{InitialConfig, Origin, UpgradeRecord, WitnessRecord};
 use history::{Batch, DisplacedRead, Read, Session, Write};
 use overlay::PeerId;
 
@@ -29,11 +29,11 @@ pub enum DiskAction {
     /// Write old messages after all writes so far, and before any later one, for
     /// [`Member::handle_archive_stored`](crate::Member::handle_archive_stored).
     StoreArchive(Box<ArchivePage>),
-    /// Write the charter of a group with fixed voters, for [`group::Group::handle_stored`].
-    StoreCharter(Charter),
+    /// Write the initial configuration of a group with fixed voters, for [`group::Group::handle_stored`].
+    StoreInitialConfig(InitialConfig),
     /// Write the origin of a history, for [`group::Group::handle_stored`].
     StoreOrigin(Origin),
-    /// Replace the record of writes that a disk may have lost: see [`group::service::Duty::StoreWitness`].
+    /// Replace the record of writes that a disk may have lost: see [`group::service::DriverAction::StoreWitness`].
     StoreWitness {
         /// The new record.
         record: WitnessRecord,

@@ -16,7 +16,7 @@ mod net;
 use std::collections::VecDeque;
 
 use chat::{Alert, Record, Update};
-use group::service::{Duty, Machine};
+use group::service::{DriverAction, Machine};
 use group::{Event, NameRefusal, News};
 use history::MessageId;
 use overlay::{Address, DialError, PeerId};
@@ -131,18 +131,20 @@ impl From<group::Output> for Output {
     }
 }
 
-impl From<Duty> for Output {
-    fn from(duty: Duty) -> Self {
-        match duty {
-            Duty::Refuse(peers) => Self::Net(NetAction::Refuse(peers)),
-            Duty::Disconnect(peer) => Self::Net(NetAction::Disconnect(peer)),
-            Duty::Require(level) => Self::Net(NetAction::Require(level)),
-            Duty::Store(charter) => Self::Disk(DiskAction::StoreCharter(charter)),
-            Duty::StoreOrigin(origin) => Self::Disk(DiskAction::StoreOrigin(origin)),
-            Duty::StoreWitness { record, is_urgent } => Self::Disk(DiskAction::StoreWitness { record, is_urgent }),
-            Duty::StoreObservers(observers) => Self::Disk(DiskAction::StoreObservers(observers)),
-            Duty::StoreUpgrade(record) => Self::Disk(DiskAction::StoreUpgrade(record)),
-            Duty::Quarantine => Self::Disk(DiskAction::Quarantine),
+impl From<DriverAction> for Output {
+    fn from(action: DriverAction) -> Self {
+        match action {
+            DriverAction::Refuse(peers) => Self::Net(NetAction::Refuse(peers)),
+            DriverAction::Disconnect(peer) => Self::Net(NetAction::Disconnect(peer)),
+            DriverAction::Require(level) => Self::Net(NetAction::Require(level)),
+            DriverAction::Store(initial_config) => Self::Disk(DiskAction::StoreInitialConfig(initial_config)),
+            DriverAction::StoreOrigin(origin) => Self::Disk(DiskAction::StoreOrigin(origin)),
+            DriverAction::StoreWitness { record, is_urgent } => {
+                Self::Disk(DiskAction::StoreWitness { record, is_urgent })
+            }
+            DriverAction::StoreObservers(observers) => Self::Disk(DiskAction::StoreObservers(observers)),
+            DriverAction::StoreUpgrade(record) => Self::Disk(DiskAction::StoreUpgrade(record)),
+            DriverAction::Quarantine => Self::Disk(DiskAction::Quarantine),
         }
     }
 }

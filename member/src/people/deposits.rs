@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 
 use chat::{Kept, Person};
 use group::Private;
-use group::extension::Extension;
+use group::layer::LayerInput;
 use history::{Earliest as _, MessageId};
 use overlay::PeerId;
 
@@ -125,12 +125,12 @@ impl Deposits {
     /// Takes a message from another member, as a keeper or as a sender. Returns true if it was about deposits.
     pub(super) fn handle_envelope(
         &mut self,
-        extension: &Extension,
+        input: &LayerInput,
         devices: &mut Devices,
         outgoing: &mut Outgoing,
         cx: &mut Context<'_>,
     ) -> bool {
-        let Some((from, message)) = envelope::read(extension, TAG_DEPOSITS) else { return false };
+        let Some((from, message)) = envelope::read(input, TAG_DEPOSITS) else { return false };
         match message {
             Message::Deposit(entry) => {
                 if group::text::check(&entry.text).is_ok() {

@@ -19,7 +19,7 @@ mod paging;
 use std::time::Instant;
 
 use chat::{Annotation, Chat, Kept, KeptState, Person, Update};
-use group::extension::Extension;
+use group::layer::LayerInput;
 use group::{Direct, Event, Message, Name, Now, Private, Settings};
 use history::{Earliest as _, MessageId};
 use overlay::PeerId;
@@ -63,25 +63,25 @@ impl People {
     }
 
     /// Takes the news that a peer is reachable or lost, or a message from one. Returns true if no other layer needs it.
-    pub(crate) fn handle_extension(&mut self, extension: &Extension, cx: &mut Context<'_>) -> bool {
-        match *extension {
-            Extension::Contact(peer) => {
+    pub(crate) fn handle_input(&mut self, input: &LayerInput, cx: &mut Context<'_>) -> bool {
+        match *input {
+            LayerInput::Contact(peer) => {
                 cx.peers.insert(peer);
                 self.devices.handle_contact(peer);
                 // The peer may be a keeper.
                 self.deposits.handle_keepers(&self.devices, cx);
                 self.paging.handle_contact(peer, cx);
             }
-            Extension::Lost(peer) => {
+            LayerInput::Lost(peer) => {
                 cx.peers.remove(&peer);
                 self.devices.review_all();
             }
             _ => {}
         }
         // A message is for at most one part, and the others ignore it.
-        let is_for_devices = self.devices.handle_envelope(extension, cx);
-        let is_for_deposits = self.deposits.handle_envelope(extension, &mut self.devices, &mut self.outgoing, cx);
-        let is_for_paging = self.paging.handle_envelope(extension, cx);
+        let is_for_devices = self.devices.handle_envelope(input, cx);
+        let is_for_deposits = self.deposits.handle_envelope(input, &mut self.devices, &mut self.outgoing, cx);
+        let is_for_paging = self.paging.handle_envelope(input, cx);
         is_for_devices || is_for_deposits || is_for_paging
     }
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Buf as _;
 use chat::{TAG_ANSWER, TAG_STATE_REQUEST};
-use group::extension::Extension;
+use group::layer::LayerInput;
 use group::service::{Excerpt, Position};
 use overlay::PeerId;
 use serde::{Deserialize, Serialize};
@@ -39,17 +39,17 @@ impl Offers {
     }
 
     /// Returns true if the input was a request for an offer or the answer to one, and concerns nobody else.
-    pub(super) fn handle_extension(&mut self, extension: &Extension) -> bool {
-        match extension {
+    pub(super) fn handle_input(&mut self, input: &LayerInput) -> bool {
+        match input {
             // Either way, what was under way may be lost.
-            Extension::Contact(peer) | Extension::Lost(peer) => {
+            LayerInput::Contact(peer) | LayerInput::Lost(peer) => {
                 self.awaited.remove(peer);
                 self.incoming.remove(peer);
                 self.peers.remove(peer);
-                self.peers.extend(matches!(extension, Extension::Contact(_)).then_some(peer));
+                self.peers.extend(matches!(input, LayerInput::Contact(_)).then_some(peer));
                 false
             }
-            Extension::Envelope(from, tag, content) => self.handle_envelope(*from, *tag, content).is_some(),
+            LayerInput::Envelope(from, tag, content) => self.handle_envelope(*from, *tag, content).is_some(),
             _ => false,
         }
     }

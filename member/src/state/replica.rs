@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use group::extension::Extension;
+use group::layer::LayerInput;
 use group::service::{Excerpt, Next, Position};
 use group::{Group, Now};
 use overlay::PeerId;
@@ -117,8 +117,8 @@ impl Replica {
     }
 
     /// Returns true if the input concerns nobody else.
-    pub(crate) fn handle_extension(&mut self, extension: &Extension) -> bool {
-        self.offers.handle_extension(extension)
+    pub(crate) fn handle_input(&mut self, input: &LayerInput) -> bool {
+        self.offers.handle_input(input)
     }
 
     pub(crate) fn handle_write(&mut self, ticket: u64) {
@@ -217,7 +217,7 @@ impl Replica {
     /// Begins the next task, if there is one and the last is done. Returns true if there was work.
     pub(crate) fn poll(&mut self, group: &mut Group, outbox: &mut Outbox, now: Now) -> bool {
         self.watchdog.review(group, now.instant);
-        let installs = group.history().log().leaps();
+        let installs = group.history().log().snapshot_installs();
         if self.tickets.installs != installs {
             self.tickets.installs = installs;
             self.tickets.installed = self.tickets.issued;

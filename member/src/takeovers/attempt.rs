@@ -6,7 +6,7 @@ use group::{Group, Now, RemoveError};
 use history::TakeoverRefusal;
 use overlay::PeerId;
 
-use super::message::{Answer, Request, TICKET_LIFETIME};
+use super::message::{Request, TICKET_LIFETIME, TakeoverReply};
 use super::target::LostMember;
 use crate::lost::GiveUpError;
 use crate::operations::has_passed;
@@ -72,19 +72,21 @@ impl Attempt {
     }
 
     /// Takes the leader's answer, or `None` if that is lost.
-    pub(super) fn handle_answer(&mut self, answer: Option<Answer>, group: &Group, now: Instant) {
+    pub(super) fn handle_answer(&mut self, answer: Option<TakeoverReply>, group: &Group, now: Instant) {
         match answer {
-            Some(Answer::Refused(refusal)) => self.refusal = Some(refusal),
-            Some(Answer::Wait) => self.refusal = None,
+            Some(TakeoverReply::Refused(refusal)) => self.refusal = Some(refusal),
+            Some(TakeoverReply::Wait) => self.refusal = None,
             _ => {}
         }
         self.phase = match answer {
-            Some(Answer::Ticket(ticket)) => Phase::Due { at: now, ticket: Some(ticket) },
-            Some(Answer::Awaited(voters)) => {
+            Some(TakeoverReply::Ticket(ticket)) => Phase::Due { at: now, ticket: Some(ticket) },
+            Some(TakeoverReply::Awaited(voters)) => {
                 let voters = voters.into_iter().map(|(id, name)| group.voter_view().describe(id, name));
                 Phase::Failed(GiveUpError::Awaited(voters.collect()))
             }
-            Some(Answer::Wait | Answer::Refused(_)) | None => Phase::Due { at: now + RETRY_INTERVAL, ticket: None },
+            Some(TakeoverReply::Wait | TakeoverReply::Refused(_)) | None => {
+                Phase::Due { at: now + RETRY_INTERVAL, ticket: None }
+            }
         };
     }
 

@@ -19,7 +19,7 @@ pub(super) struct Request {
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(super) enum Answer {
+pub(super) enum TakeoverReply {
     /// Ask again if no quorum follows. The receiver has one, is taking over, or waits for voters to merge.
     Wait,
     /// The leader takes over if the request is repeated with this ticket.
@@ -33,7 +33,7 @@ pub(super) enum Answer {
 /// Reads any bytes as a request and as an answer.
 pub fn fuzz(bytes: &[u8]) {
     let _ = overlay::decode::<Request>(bytes);
-    let _ = overlay::decode::<Answer>(bytes);
+    let _ = overlay::decode::<TakeoverReply>(bytes);
 }
 
 #[cfg(test)]
@@ -51,11 +51,11 @@ mod tests {
         assert_eq!(hex(&Request { lost: Vec::new(), ticket: None }), "000000000000000000");
         let request = Request { lost: vec![VOTER], ticket: Some(9) };
         assert_eq!(hex(&request), format!("0000000000000001{VOTER_BYTES}010000000000000009"));
-        assert_eq!(hex(&Answer::Wait), "00000000");
-        assert_eq!(hex(&Answer::Ticket(9)), "000000010000000000000009");
-        let awaited = Answer::Awaited(vec![(VOTER, "cy".parse().unwrap())]);
+        assert_eq!(hex(&TakeoverReply::Wait), "00000000");
+        assert_eq!(hex(&TakeoverReply::Ticket(9)), "000000010000000000000009");
+        let awaited = TakeoverReply::Awaited(vec![(VOTER, "cy".parse().unwrap())]);
         assert_eq!(hex(&awaited), format!("000000020000000000000001{VOTER_BYTES}00000000000000026379"));
-        assert_eq!(hex(&Answer::Refused(TakeoverRefusal::TooFewDisks)), "0000000300000006");
+        assert_eq!(hex(&TakeoverReply::Refused(TakeoverRefusal::TooFewDisks)), "0000000300000006");
     }
 
     fn hex(message: &impl Serialize) -> String {

@@ -25,7 +25,7 @@ use std::collections::BTreeMap;
 use std::time::Instant;
 
 use chat::Chat;
-use group::extension::Extension;
+use group::layer::LayerInput;
 use group::{Group, Now};
 use overlay::PeerId;
 use tracing::info;
@@ -87,16 +87,16 @@ impl Takeovers {
     }
 
     /// Returns true if the input concerns nobody else.
-    pub(crate) fn handle_extension(
+    pub(crate) fn handle_input(
         &mut self,
-        extension: &Extension,
+        input: &LayerInput,
         chat: &mut Chat,
         group: &mut Group,
         outbox: &mut Outbox,
         now: Now,
     ) -> bool {
-        let Extension::Envelope(from, TAG_TAKEOVER, content) = extension else {
-            return self.rpc.handle_extension(extension);
+        let LayerInput::Envelope(from, TAG_TAKEOVER, content) = input else {
+            return self.rpc.handle_input(input);
         };
         if let Some((requester, request)) = Requester::read(*from, content)
             && group.partners().contains(from)

@@ -35,7 +35,7 @@ impl Unchecked {
     pub(super) fn is_due(&self, group: &Group, now: Instant) -> bool {
         let log = group.history().log();
         let is_ahead = |peer| {
-            log.standing_of(peer).is_some_and(|theirs| theirs.decided > log.decided() && !log.is_elsewhere(peer))
+            log.log_status_of(peer).is_some_and(|theirs| theirs.decided > log.decided() && !log.is_elsewhere(peer))
         };
         let is_current = log.config().is_some() && (group.has_quorum() || !group.reachable().any(is_ahead));
         is_current || self.check_by <= now
@@ -96,7 +96,7 @@ impl Before {
         now: Timestamp,
     ) -> Result<TakenOver, GiveUpError> {
         let log = group.history().log();
-        let has_begun = log.regime() != self.lineage.regime() || attempts_seen(log) > self.attempts;
+        let has_begun = log.history_id() != self.lineage.history_id() || attempts_seen(log) > self.attempts;
         if !has_begun {
             // If there is a quorum all the same, the missing voters have come back.
             return Err(wait.err().unwrap_or(GiveUpError::Refused(TakeoverError::Held)));
@@ -118,7 +118,7 @@ pub(super) fn last_write(through: u64, group: &Group, now: Timestamp) -> Option<
     upper_bound.filter(|bound| *bound <= now)
 }
 
-/// Counts the takeovers that this member has heard of, finished or not. Each raises the regime of the ballots.
+/// Counts the takeovers that this member has heard of, finished or not. Each raises the history of the ballots.
 fn attempts_seen(log: &Log<PeerId>) -> u64 {
-    log.seen().map_or(0, |ballot| ballot.regime.unstamped().number)
+    log.seen().map_or(0, |ballot| ballot.history_id.unstamped().number)
 }

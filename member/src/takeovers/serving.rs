@@ -7,7 +7,7 @@ use group::{Group, Now, TakeoverError};
 use overlay::PeerId;
 use tracing::info;
 
-use super::message::{Answer, Request, TICKET_LIFETIME};
+use super::message::{Request, TICKET_LIFETIME, TakeoverReply};
 use crate::output::{Observation, Outbox, Output};
 
 /// How long a takeover runs before a request may begin another. It waits for silent members for 2 s.
@@ -44,10 +44,10 @@ impl Server {
         group: &mut Group,
         outbox: &mut Outbox,
         now: Now,
-    ) -> Answer {
+    ) -> TakeoverReply {
         let is_busy = matches!(self.state, State::TakingOver { until } if now.instant < until);
         if is_busy || group.has_quorum() || !group.believes_to_lead() {
-            return Answer::Wait;
+            return TakeoverReply::Wait;
         }
         let mut others = group.voter_view().awaited().voters;
         let ahead: Vec<_> = others.iter().flat_map(|voter| group.voter_view().voters_ahead(voter.id)).collect();
@@ -58,19 +58,20 @@ impl Server {
         }
         others.retain(|voter| !voter.is_removed && !request.lost.contains(&voter.id));
         if others.iter().any(|voter| !voter.is_reachable) {
-            return Answer::Awaited(others.into_iter().map(|voter| (voter.id, voter.name)).collect());
+            return TakeoverReply::Awaited(others.into_iter().map(|voter| (voter.id, voter.name)).collect());
         }
         let log = group.history().log();
-        let can_follow = |voter| log.standing_of(voter).is_some() && !log.failed_voters().contains(&voter);
+        let can_follow = |voter| log.log_status_of(voter).is_some() && !log.failed_voters().contains(&voter);
         // Fixed voters are given up only by name, since their writes go with them.
-        let is_stalemate = group.charter().is_none() && log.stands() && others.iter().all(|voter| can_follow(voter.id));
+        let is_stalemate =
+            group.initial_config().is_none() && log.stands() && others.iter().all(|voter| can_follow(voter.id));
         let may_proceed = others.is_empty() || is_stalemate && self.has_awaited_merge(now.instant);
         if !may_proceed {
-            return Answer::Wait;
+            return TakeoverReply::Wait;
         }
         let ticket = self.current_ticket(now.instant);
         if request.ticket != Some(ticket) {
-            return Answer::Ticket(ticket);
+            return TakeoverReply::Ticket(ticket);
         }
         let missing: Vec<_> = group.missing_voters().iter().map(|name| name.as_str().to_owned()).collect();
         match group.takeover(&missing, now) {
@@ -79,11 +80,11 @@ impl Server {
                 self.state = State::TakingOver { until: now.instant + UNDISTURBED };
                 chat.handle_takeover(now);
                 outbox.push_back(Output::Observation(Observation::TakeoverBegun));
-                Answer::Wait
+                TakeoverReply::Wait
             }
-            Err(TakeoverError::Unable(refusal)) => Answer::Refused(refusal),
+            Err(TakeoverError::Unable(refusal)) => TakeoverReply::Refused(refusal),
             // No voter is missing, so a quorum is about to form.
-            Err(_) => Answer::Wait,
+            Err(_) => TakeoverReply::Wait,
         }
     }
 

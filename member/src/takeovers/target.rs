@@ -18,7 +18,7 @@ pub struct LostMember {
 
 /// Finds the absent member with a name or an id. An awaited voter goes before whoever has its name by now.
 pub(crate) fn find_lost(given: &str, chat: &Chat, group: &Group) -> Result<LostMember, NotLost> {
-    if group.charter().is_some() {
+    if group.initial_config().is_some() {
         return Err(NotLost::FixedVoters);
     }
     let is_meant = |id: PeerId, name: &Name| Name::id_in(given) == Some(id) || Name::key_of(given) == name.key();

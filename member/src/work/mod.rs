@@ -12,8 +12,8 @@
 //! 4. It watches whether the work runs (`watch`, `status`), keeps failing (`streak`) or slows its host down (`strain`).
 //!
 //! The lead follows the work only in a group with *fixed voters*, where a set number of members vote on the log. Such a
-//! group has a *charter*, the list of its first voters. It may also have *observers*, which keep the log but never
-//! work. Only the lease keeps work exclusive, so a lost or stale announcement costs time and nothing else.
+//! group has an *initial configuration*, the list of its first voters. It may also have *observers*, which keep the log
+//! but never work. Only the lease keeps work exclusive, so a lost or stale announcement costs time and nothing else.
 //! `docs/decisions/023-candidates.md` has the reasons for this design, and `docs/reference/work.md` the rules.
 
 mod candidacy;
@@ -30,7 +30,7 @@ mod watch;
 
 use std::time::{Duration, Instant};
 
-use group::extension::Extension;
+use group::layer::LayerInput;
 use group::service::Machine;
 use group::{Group, Name, Now, text};
 use overlay::{Incarnation, PeerId};
@@ -110,19 +110,19 @@ impl Work {
     }
 
     /// Takes a peer's arrival, loss or message. Returns true if it was a message about work, which no other part needs.
-    pub(crate) fn handle_extension(&mut self, extension: &Extension, outbox: &mut Outbox, now: Instant) -> bool {
-        match extension {
-            Extension::Contact(peer) => {
+    pub(crate) fn handle_input(&mut self, input: &LayerInput, outbox: &mut Outbox, now: Instant) -> bool {
+        match input {
+            LayerInput::Contact(peer) => {
                 self.peers.handle_contact(*peer);
                 // The first announcement goes to all contacts anyway.
                 if self.announced.is_some() {
                     self.new_contacts.push(*peer);
                 }
             }
-            Extension::Lost(peer) => self.peers.handle_lost(*peer, now),
+            LayerInput::Lost(peer) => self.peers.handle_lost(*peer, now),
             _ => {}
         }
-        let Some((from, message)) = envelope::read::<Message>(extension, TAG_WORK) else { return false };
+        let Some((from, message)) = envelope::read::<Message>(input, TAG_WORK) else { return false };
         match message.bounded() {
             Message::Candidacy(candidacy, age) => {
                 let heard = Heard { candidacy, setback_at: ago(age, now) };
@@ -186,7 +186,7 @@ impl Work {
         outbox.extend(self.own.poll_check(now.instant).map(|run| Output::App(AppAction::Check(run))));
         self.wake_at = self.own.next_change(now.instant);
 
-        let has_fixed_voters = group.charter().is_some();
+        let has_fixed_voters = group.initial_config().is_some();
         let has_acted = !has_fixed_voters && self.steer_by_fitness(group, now);
         if has_acted {
             return true;

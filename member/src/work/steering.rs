@@ -10,8 +10,8 @@
 //! [`Work::delay_of`] answers "it rests, because its job ended with 1".
 //!
 //! That holds in a group with *fixed voters*, where a set number of members vote on the log. Such a group has a
-//! *charter*, the list of its first voters. Other groups steer by speed alone. An *observer*, such as a laptop that
-//! only keeps a copy of the log, avoids the lead altogether.
+//! *initial configuration*, the list of its first voters. Other groups steer by speed alone. An *observer*, such as a
+//! laptop that only keeps a copy of the log, avoids the lead altogether.
 //!
 //! *Rank* goes by priority, and then by the order of joining. The tiers are, from the least fit: `Barred` (must not
 //! work), `Unfit` (in trouble, such as being behind the log), `Resting`, `Idle` (has no work), `Checked` (has no work,
@@ -143,7 +143,7 @@ impl Work {
     pub(crate) fn delay_of(&self, peer: PeerId, group: &Group, now: Instant) -> Option<Delay> {
         // Only the member itself knows how its work holds it back, and only with fixed voters does it.
         let own = match self.own_candidacy() {
-            Some(own) if peer == group.me().id && group.charter().is_some() => own,
+            Some(own) if peer == group.me().id && group.initial_config().is_some() => own,
             _ => return group.delay_of(peer, now),
         };
         let by_tier = self.delay_by_tier(own, group, now);
@@ -172,7 +172,7 @@ impl Work {
 
     fn hand_over(&mut self, heir: PeerId, group: &mut Group, now: Now) {
         // If the handover comes to nothing, its reason is still there. Without a wait, every poll would begin another.
-        self.retry_at = Some(now.instant + group.patience().min(own::GRACE));
+        self.retry_at = Some(now.instant + group.adaptive_timeout().min(own::GRACE));
         if group.should_yield_to(heir, now.instant) {
             warn!("this member's disk or link stays slow, so it hands the lead to {}", group.name_of(heir));
         }

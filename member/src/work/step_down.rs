@@ -35,9 +35,9 @@ impl Work {
         now: Now,
     ) -> Result<(), StepDownError> {
         let leader = match group.leader() {
-            Some(leader) if group.charter().is_some() => leader.id,
-            // A *charter* marks a group with a fixed number of voters. In other groups the lead ignores the work. That
-            // leaves the group's plain command, which succeeds only at the leader.
+            Some(leader) if group.initial_config().is_some() => leader.id,
+            // An *initial configuration* marks a group with a fixed number of voters. In other groups the lead ignores
+            // the work. That leaves the group's plain command, which succeeds only at the leader.
             _ => return group.step_down(heir, now),
         };
         if let Some(name) = self.unstoppable_leader(group) {

@@ -21,7 +21,7 @@ use tracing::info;
 
 /// How soon after a move the former host must recover for the work to be the cause, in the group's timeouts. That host
 /// tries its disk only every five timeouts, so it needs this long to show that it is well. A timeout here is
-/// `Group::patience`, the time that an answer may take.
+/// `Group::adaptive_timeout`, the time that an answer may take.
 const RECOVERY_TIMEOUTS: u32 = 10;
 
 /// The same work does not take exactly as long on each host. So its onset may be a quarter later than on the former
@@ -137,7 +137,7 @@ impl Stay {
 
         // Only a move away from a slow host gives something to compare with.
         let Some(arrival) = &mut self.arrival else { return };
-        let may_recover = now < self.began + group.patience() * RECOVERY_TIMEOUTS;
+        let may_recover = now < self.began + group.adaptive_timeout() * RECOVERY_TIMEOUTS;
         arrival.has_recovered |= may_recover && is_well(arrival.from, group);
         let is_alike = self.slowness.is_some_and(|slowness| arrival.explains(slowness));
         // While the former host still has time to recover, the work is blamed in advance, so that it does not move
@@ -152,7 +152,7 @@ impl Stay {
     /// Returns the move that ends this stay, if the host was slow at its end. It counts as slow then if it was seen to
     /// be so within one timeout of the work's last moment there.
     fn departure(&self, group: &Group) -> Option<Move> {
-        let cause = self.slowness.filter(|slowness| self.seen_at <= slowness.seen_at + group.patience())?;
+        let cause = self.slowness.filter(|slowness| self.seen_at <= slowness.seen_at + group.adaptive_timeout())?;
         // If the slowness came when the work was expected to cause it, the move to this host has not helped.
         let futile_move = self.arrival.filter(|arrival| arrival.is_on_time(cause));
         let repeats = futile_move.map_or(0, |arrival| arrival.repeats.saturating_add(1));

@@ -11,7 +11,7 @@ use transport::runtime::sleep;
 use transport::{DialError, ListenError, Refusal};
 
 use super::former_secrets;
-use super::knock::{first_answer, who_is_at};
+use super::probe::{first_answer, who_is_at};
 use crate::logs::diagnostics;
 use crate::process::exit::Failure;
 
@@ -19,7 +19,7 @@ use crate::process::exit::Failure;
 const RETRY: Duration = Duration::from_millis(250);
 
 /// The longest wait for one answer, in timeouts: as long as a link may take.
-const PATIENCE: u32 = 4;
+const MAX_TIMEOUTS: u32 = 4;
 
 /// A newcomer with an invitation.
 #[derive(Clone, Debug)]
@@ -180,7 +180,7 @@ async fn ask<T>(
         }
         sleep(RETRY).await;
         left -= RETRY;
-        limit = (limit * 2).min(config.timeout * PATIENCE);
+        limit = (limit * 2).min(config.timeout * MAX_TIMEOUTS);
     }
 }
 

@@ -4,5 +4,5 @@ pub(crate) mod following;
 pub(crate) mod former_secrets;
 pub(crate) mod invitation;
 pub(crate) mod joining;
-pub(crate) mod knock;
 pub(crate) mod pasted;
+pub(crate) mod probe;

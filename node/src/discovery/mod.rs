@@ -23,7 +23,7 @@ use transport::runtime::timeout;
 use transport::{DialError, PeerInfo, Refusal};
 
 use self::network::{Change, Network};
-use crate::admission::knock::who_is_at;
+use crate::admission::probe::who_is_at;
 use crate::logs::diagnostics;
 use crate::process::exit::Failure;
 

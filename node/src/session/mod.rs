@@ -154,7 +154,7 @@ pub(crate) async fn run(
 ) -> Result<(), Failure> {
     let events = Box::pin(events.updates()).fuse();
     let disk = node.status().await.ok().and_then(|status| status.details.disk);
-    let mut session = Session { node, events, input: input.fuse(), output, tasks: Tasks::default() };
+    let mut session = Running { node, events, input: input.fuse(), output, tasks: Tasks::default() };
     let why = session.talk(&mut signals, face).await;
     tracing::info!(target: LOG_TARGET, ?why, "leaving");
     session.leave(&why, &mut signals, face).await;
@@ -180,7 +180,7 @@ fn fate_of(why: &ExitReason) -> Result<(), Failure> {
     }
 }
 
-struct Session {
+struct Running {
     node: Node,
     events: Fuse<Pin<Box<Updates>>>,
     input: Fuse<BoxStream<'static, Input>>,
@@ -188,7 +188,7 @@ struct Session {
     tasks: Tasks,
 }
 
-impl Session {
+impl Running {
     /// Shows events and acts on input, until there is a reason to leave.
     async fn talk(&mut self, signals: &mut Signals, face: &mut impl FrontEnd) -> ExitReason {
         match select(pin!(timeout(GREETING, self.greet(face))), signals.next()).await {
@@ -385,7 +385,7 @@ mod tests {
             let (node, events) = Node::start(Config::new("alice".parse().unwrap())).await.unwrap();
             let (input, mut notes) = (stream::pending().boxed().fuse(), Notes::default());
             let (events, output) = (Box::pin(events.updates()).fuse(), Output::nowhere());
-            let mut session = Session { node: node.clone(), events, input, output, tasks: Tasks::default() };
+            let mut session = Running { node: node.clone(), events, input, output, tasks: Tasks::default() };
             for command in commands {
                 let answers = notes.clone();
                 session.tasks.carry_out(command.into(), &node, 0, move |_| answers.add("reply")).await;

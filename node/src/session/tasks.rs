@@ -14,10 +14,10 @@ use crate::process::exit::ExitReason;
 /// The commands that wait for others, which may take long and run beside the session. Each ends with its answer, which
 /// is shown after the events from before it.
 #[derive(Default)]
-pub(crate) struct Tasks(FuturesUnordered<BoxFuture<'static, Answer>>);
+pub(crate) struct Tasks(FuturesUnordered<BoxFuture<'static, ShowReply>>);
 
 /// Shows the answer to a command.
-pub(crate) type Answer = Box<dyn FnOnce() + Send>;
+pub(crate) type ShowReply = Box<dyn FnOnce() + Send>;
 
 impl Tasks {
     /// The most commands that may wait at once. Each holds a line of input.
@@ -34,12 +34,12 @@ impl Tasks {
         unread: usize,
         answer: impl FnOnce(&Outcome) + Send + 'static,
     ) -> Option<ExitReason> {
-        let prepare = |outcome| future::ready(Box::new(move || answer(&outcome)) as Answer);
+        let prepare = |outcome| future::ready(Box::new(move || answer(&outcome)) as ShowReply);
         self.carry_out_with(invocation, node, unread, prepare).await
     }
 
     /// Does the same for an answer that takes further questions to `prepare`.
-    pub(crate) async fn carry_out_with<F: Future<Output = Answer> + Send>(
+    pub(crate) async fn carry_out_with<F: Future<Output = ShowReply> + Send>(
         &mut self,
         invocation: Invocation,
         node: &Node,
@@ -84,7 +84,7 @@ impl Tasks {
     }
 
     /// Returns the next answer, once there is one.
-    pub(crate) fn next(&mut self) -> SelectNextSome<'_, FuturesUnordered<BoxFuture<'static, Answer>>> {
+    pub(crate) fn next(&mut self) -> SelectNextSome<'_, FuturesUnordered<BoxFuture<'static, ShowReply>>> {
         self.0.select_next_some()
     }
 

@@ -82,7 +82,7 @@ impl Hold {
 
     /// Releases the lock, and waits for a member that is restarting. Returns true once the group has confirmed it.
     pub(super) async fn release(mut self, stop_after: Duration) -> bool {
-        let patience = (self.until + stop_after).saturating_sub(uptime()).clamp(MIN_RELEASE, RESTART_TIMEOUT);
+        let longest_wait = (self.until + stop_after).saturating_sub(uptime()).clamp(MIN_RELEASE, RESTART_TIMEOUT);
         let command = json!({ "do": "release", "handle": self.handle, "ref": "release" });
         let attempts = async {
             loop {
@@ -98,7 +98,7 @@ impl Hold {
                 sleep(RETRY).await;
             }
         };
-        timeout(patience, attempts).await == Some(true)
+        timeout(longest_wait, attempts).await == Some(true)
     }
 
     /// Finds out why the hold has ended. Call it before the release, which removes the record of a revocation.

@@ -10,7 +10,7 @@ use secure::Invitation;
 use transport::DialError;
 
 use crate::admission::invitation;
-use crate::admission::knock::who_is_at;
+use crate::admission::probe::who_is_at;
 use crate::logs::diagnostics;
 use crate::settings::directories::{self, entries};
 

@@ -20,7 +20,7 @@ use futures::stream::{BoxStream, Fuse};
 use tracing::warn;
 
 use crate::admission::following::{follow, follow_list};
-use crate::admission::{former_secrets, joining, knock};
+use crate::admission::{former_secrets, joining, probe};
 use crate::control::{self, Control};
 use crate::discovery::Search;
 use crate::display::{concerns, permalink};
@@ -292,7 +292,7 @@ async fn report_start(started: Result<(Node, Events), StartError>, config: &Conf
         }
         Err(StartError::Listen(error)) => match error.taken() {
             Some(address) if config.leaders.is_empty() => {
-                let holder = knock::who_is_at(&reachable(address).into(), config).await;
+                let holder = probe::who_is_at(&reachable(address).into(), config).await;
                 Err(Failure::PortTaken { address, by: holder.ok().map(|peer| peer.name) })
             }
             _ => Err(StartError::Listen(error).into()),

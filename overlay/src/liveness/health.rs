@@ -15,7 +15,7 @@ const BLACK_HOLE_MEMORY: Duration = Duration::from_secs(120);
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct LinkHealth {
     /// The time that an answer over this link may take at present.
-    pub patience: Duration,
+    pub adaptive_timeout: Duration,
     /// Its round trip when nothing is lost or queued; zero until that is measured.
     pub base_round_trip: Duration,
     /// True if it often loses or delays packets.
@@ -49,12 +49,12 @@ impl Symptoms {
         self.black_hole_at = Some(now);
     }
 
-    pub(super) fn judge(&self, patience: Duration, now: Instant) -> LinkHealth {
+    pub(super) fn judge(&self, adaptive_timeout: Duration, now: Instant) -> LinkHealth {
         // Late echoes in a row come from one stall.
         let stalls = self.late & !(self.late >> 1);
         let has_black_hole = self.black_hole_at.is_some_and(|at| now < at + BLACK_HOLE_MEMORY);
         LinkHealth {
-            patience,
+            adaptive_timeout,
             base_round_trip: self.usual.unwrap_or_default(),
             is_lossy: stalls.count_ones() >= LOSSY,
             has_black_hole,

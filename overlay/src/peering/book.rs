@@ -51,9 +51,9 @@ struct Member {
     answered_at: Option<Address>,
     /// True if it is known only from an earlier run.
     is_remembered: bool,
-    /// Its name and the patience on its last link.
+    /// Its name and the adaptive timeout on its last link.
     name: Option<String>,
-    patience: Duration,
+    adaptive_timeout: Duration,
 }
 
 impl Member {
@@ -65,7 +65,7 @@ impl Member {
             answered_at: None,
             is_remembered: false,
             name: None,
-            patience: Duration::ZERO,
+            adaptive_timeout: Duration::ZERO,
         }
     }
 
@@ -180,15 +180,15 @@ impl Book {
         self.update(peer, |member| member.answered_at = Some(address.clone()));
     }
 
-    pub(super) fn note_last_link(&mut self, peer: &PeerInfo, patience: Duration) {
+    pub(super) fn note_last_link(&mut self, peer: &PeerInfo, adaptive_timeout: Duration) {
         self.update(peer.id, |member| {
             member.name = Some(peer.name.clone());
-            member.patience = patience;
+            member.adaptive_timeout = adaptive_timeout;
         });
     }
 
-    pub(super) fn patience(&self, peer: PeerId) -> Duration {
-        self.members.get(&peer).map_or(Duration::ZERO, |member| member.patience)
+    pub(super) fn adaptive_timeout(&self, peer: PeerId) -> Duration {
+        self.members.get(&peer).map_or(Duration::ZERO, |member| member.adaptive_timeout)
     }
 
     /// Returns true if a stranger answers in the place of a member. One with the member's name is no stranger: that is

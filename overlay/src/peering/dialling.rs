@@ -131,7 +131,7 @@ impl Peering {
 
     fn connect(&mut self, target: Target, address: &Address, found: &[SocketAddr], now: Instant) {
         let expected = target.expected();
-        let measured = expected.map_or(Duration::ZERO, |peer| self.book.patience(peer));
+        let measured = expected.map_or(Duration::ZERO, |peer| self.book.adaptive_timeout(peer));
         let deadline = now + measured.max(self.timeout * self.dials.timeouts(&target));
         let found = &found[..found.len().min(MAX_SOCKET_ADDRESSES)];
         let dial = self.dials.connect(target, address.clone(), found.len());

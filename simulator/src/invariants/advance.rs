@@ -3,16 +3,16 @@
 
 use std::collections::BTreeMap;
 
-use history::{Ballot, Regime};
+use history::{Ballot, HistoryId};
 use overlay::PeerId;
 
 use super::Verdict;
 
 /// The progress of a member's log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct Standing {
+pub struct Position {
     /// The history of what is decided.
-    pub regime: Option<Regime<PeerId>>,
+    pub history_id: Option<HistoryId<PeerId>>,
     /// The number of decided places.
     pub decided: u64,
     /// Nothing below this is accepted.
@@ -20,7 +20,7 @@ pub struct Standing {
     /// The ballot under which the log was accepted.
     pub accepted: Option<Ballot<PeerId>>,
     /// The ballot under which it went over to this history.
-    pub left: Option<Ballot<PeerId>>,
+    pub abandoned: Option<Ballot<PeerId>>,
     /// The length of the log.
     pub len: u64,
     /// The ballot that it leads under.
@@ -33,13 +33,13 @@ type Written = [Option<Ballot<PeerId>>; 2];
 /// The progress of each process, and the promise on each disk.
 #[derive(Debug, Default)]
 pub struct Advance {
-    runs: BTreeMap<u32, Standing>,
+    runs: BTreeMap<u32, Position>,
     disks: BTreeMap<PeerId, Written>,
 }
 
 impl Advance {
     /// Returns the progress of a process at the last look.
-    pub fn last(&self, run: u32) -> Standing {
+    pub fn last(&self, run: u32) -> Position {
         self.runs.get(&run).copied().unwrap_or_default()
     }
 
@@ -48,14 +48,14 @@ impl Advance {
     /// # Errors
     ///
     /// It was further.
-    pub fn note(&mut self, run: u32, now: Standing) -> Verdict {
+    pub fn note(&mut self, run: u32, now: Position) -> Verdict {
         let before = self.runs.insert(run, now).unwrap_or_default();
-        let same_history = before.left == now.left;
+        let same_history = before.abandoned == now.abandoned;
         for (goes_back, what) in [
-            (now.left < before.left, "what it left"),
+            (now.abandoned < before.abandoned, "what it left"),
             (now.promised < before.promised, "what it promised"),
-            (before.regime.is_some() && now.regime.is_none() && same_history, "its history"),
-            (before.regime == now.regime && now.decided < before.decided, "what it decided"),
+            (before.history_id.is_some() && now.history_id.is_none() && same_history, "its history"),
+            (before.history_id == now.history_id && now.decided < before.decided, "what it decided"),
             (same_history && now.accepted < before.accepted, "its ballot"),
             (now.accepted.is_some() && now.accepted == before.accepted && now.len < before.len, "what it accepted"),
         ] {
@@ -80,11 +80,11 @@ impl Advance {
         &mut self,
         id: PeerId,
         promised: Option<Ballot<PeerId>>,
-        left: Option<Ballot<PeerId>>,
+        abandoned: Option<Ballot<PeerId>>,
     ) -> Verdict {
-        let before = self.disks.insert(id, [promised, left]).unwrap_or_default();
-        if promised < before[0] || left < before[1] {
-            return Err(format!("its disk goes back from {before:?} to {:?}", [promised, left]));
+        let before = self.disks.insert(id, [promised, abandoned]).unwrap_or_default();
+        if promised < before[0] || abandoned < before[1] {
+            return Err(format!("its disk goes back from {before:?} to {:?}", [promised, abandoned]));
         }
         Ok(())
     }
@@ -92,28 +92,28 @@ impl Advance {
 
 #[cfg(test)]
 mod tests {
-    use super::super::forged::{ballot, peer, regime};
+    use super::super::forged::{ballot, history_id, peer};
     use super::*;
 
     #[test]
     fn whatever_goes_back_is_seen() {
-        let at = Standing {
-            regime: Some(regime(1)),
+        let at = Position {
+            history_id: Some(history_id(1)),
             decided: 4,
             promised: Some(ballot(3, 1)),
             accepted: Some(ballot(2, 1)),
-            left: Some(ballot(1, 1)),
+            abandoned: Some(ballot(1, 1)),
             len: 6,
             established: None,
         };
         for back in [
-            Standing { decided: 3, ..at },
-            Standing { promised: Some(ballot(2, 1)), ..at },
-            Standing { accepted: Some(ballot(1, 1)), ..at },
-            Standing { accepted: None, ..at },
-            Standing { len: 5, ..at },
-            Standing { regime: None, ..at },
-            Standing { left: None, ..at },
+            Position { decided: 3, ..at },
+            Position { promised: Some(ballot(2, 1)), ..at },
+            Position { accepted: Some(ballot(1, 1)), ..at },
+            Position { accepted: None, ..at },
+            Position { len: 5, ..at },
+            Position { history_id: None, ..at },
+            Position { abandoned: None, ..at },
         ] {
             let mut advance = Advance::default();
             advance.note(1, at).unwrap();
@@ -132,16 +132,21 @@ mod tests {
     #[test]
     fn who_goes_over_to_another_history_may_begin_anew() {
         let mut advance = Advance::default();
-        let at = Standing {
-            regime: Some(regime(1)),
+        let at = Position {
+            history_id: Some(history_id(1)),
             decided: 4,
             accepted: Some(ballot(2, 1)),
             len: 6,
             ..Default::default()
         };
         advance.note(1, at).unwrap();
-        let gone_over =
-            Standing { regime: Some(regime(2)), decided: 1, left: Some(ballot(3, 2)), len: 1, ..Default::default() };
+        let gone_over = Position {
+            history_id: Some(history_id(2)),
+            decided: 1,
+            abandoned: Some(ballot(3, 2)),
+            len: 1,
+            ..Default::default()
+        };
         advance.note(1, gone_over).unwrap();
     }
 }

@@ -8,8 +8,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use group::body::Body;
-use group::extension::is_chat;
-use history::{MessageId, Regime, Say};
+use group::layer::is_chat;
+use history::{HistoryId, LogRecord, MessageId};
 use overlay::PeerId;
 
 use super::Verdict;
@@ -20,7 +20,7 @@ pub struct Row {
     /// Its index, if readers of the history get it as confirmed.
     pub index: Option<u64>,
     /// The line.
-    pub say: Say,
+    pub record: LogRecord,
 }
 
 /// The indexes of the confirmed messages on a disk.
@@ -30,7 +30,7 @@ type Confirmed = BTreeMap<MessageId, u64>;
 #[derive(Debug, Default)]
 pub struct Archive {
     /// The first stored copy of each message and annotation.
-    first_copies: BTreeMap<MessageId, Say>,
+    first_copies: BTreeMap<MessageId, LogRecord>,
     /// The messages of which some member has reported the retraction.
     retracted: BTreeSet<MessageId>,
     /// The other ids of a message that was sent through several members.
@@ -38,7 +38,7 @@ pub struct Archive {
     /// What each disk had after its last commit.
     confirmed: BTreeMap<PeerId, Confirmed>,
     /// The histories that members have been in.
-    histories: BTreeSet<Regime<PeerId>>,
+    histories: BTreeSet<HistoryId<PeerId>>,
 }
 
 impl Archive {
@@ -57,7 +57,7 @@ impl Archive {
     }
 
     /// Notes the history of a member.
-    pub fn note_history(&mut self, history: Regime<PeerId>) {
+    pub fn note_history(&mut self, history: HistoryId<PeerId>) {
         self.histories.insert(history);
     }
 
@@ -72,7 +72,7 @@ impl Archive {
     ///
     /// One has changed, or a confirmed message has gone.
     pub fn note_stored(&mut self, disk: PeerId, rows: &[Row]) -> Verdict {
-        rows.iter().try_for_each(|row| self.check_unchanged(disk, &row.say))?;
+        rows.iter().try_for_each(|row| self.check_unchanged(disk, &row.record))?;
         let confirmed = self.confirmed_messages(rows);
         for (id, index) in self.confirmed.get(&disk).into_iter().flatten() {
             if confirmed.get(id) == Some(index) || self.retracted.contains(id) {
@@ -82,7 +82,7 @@ impl Archive {
                 return Err(format!("kept lines: {id} is no longer #{index} on the disk of {disk}"));
             }
             // In a merge, the messages of the history that gives way wait on the disk for their new indexes.
-            if !rows.iter().any(|row| row.say.id == *id) {
+            if !rows.iter().any(|row| row.record.id == *id) {
                 return Err(format!("kept lines: the disk of {disk} has lost {id}, which was #{index}"));
             }
         }
@@ -105,12 +105,12 @@ impl Archive {
         Ok(())
     }
 
-    fn check_unchanged(&mut self, disk: PeerId, say: &Say) -> Verdict {
-        match self.first_copies.get(&say.id) {
+    fn check_unchanged(&mut self, disk: PeerId, record: &LogRecord) -> Verdict {
+        match self.first_copies.get(&record.id) {
             // A write is replaced by a placeholder if its history gives way, so only the chat is compared.
-            None if is_chat(&say.body) => _ = self.first_copies.insert(say.id, say.clone()),
-            Some(first) if first != say && !self.retracted.contains(&say.id) => {
-                return Err(format!("unchanged lines: the disk of {disk} has {say:?} in place of {first:?}"));
+            None if is_chat(&record.body) => _ = self.first_copies.insert(record.id, record.clone()),
+            Some(first) if first != record && !self.retracted.contains(&record.id) => {
+                return Err(format!("unchanged lines: the disk of {disk} has {record:?} in place of {first:?}"));
             }
             _ => {}
         }
@@ -119,21 +119,22 @@ impl Archive {
 
     /// Returns the confirmed messages among some rows, except those that are retracted.
     fn confirmed_messages(&self, rows: &[Row]) -> Confirmed {
-        let messages = rows.iter().filter(|row| Body::is_line(&row.say.body) && !self.retracted.contains(&row.say.id));
-        messages.filter_map(|row| Some((row.say.id, row.index?))).collect()
+        let messages =
+            rows.iter().filter(|row| Body::is_line(&row.record.body) && !self.retracted.contains(&row.record.id));
+        messages.filter_map(|row| Some((row.record.id, row.index?))).collect()
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::forged::{line, peer, regime};
+    use super::super::forged::{history_id, line, peer};
     use super::*;
 
     fn row(index: Option<u64>, number: u64, text: &str) -> Row {
         let body = [&[0; 4], text.as_bytes()].concat().into();
         Row {
             index,
-            say: Say { id: line(number), lamport: number + 1, after: None, heads: vec![], body, author: None },
+            record: LogRecord { id: line(number), lamport: number + 1, after: None, heads: vec![], body, author: None },
         }
     }
 
@@ -151,10 +152,10 @@ mod tests {
     #[test]
     fn a_message_loses_its_index_only_where_histories_meet() {
         let mut archive = Archive::default();
-        archive.note_history(regime(1));
+        archive.note_history(history_id(1));
         archive.note_stored(peer(1), &[row(Some(2), 0, "a")]).unwrap();
         assert!(archive.note_stored(peer(1), &[row(None, 0, "a")]).is_err());
-        archive.note_history(regime(2));
+        archive.note_history(history_id(2));
         archive.note_stored(peer(1), &[row(None, 0, "a")]).unwrap();
     }
 

@@ -59,7 +59,7 @@ impl Claims {
         self.won_at.insert(claim, index);
         for ((history, won), (first, ..)) in &self.winners {
             let is_inherited = || self.won_at.get(first).is_some_and(|index| lineage.at(*index) == *history);
-            if *won == key && *history != lineage.regime() && is_inherited() {
+            if *won == key && *history != lineage.history_id() && is_inherited() {
                 return Err(format!("single runner: claim {claim} wins {key:?}, which {first} won before the fork"));
             }
         }

@@ -14,7 +14,7 @@ use super::Verdict;
 ///
 /// There are too many.
 pub fn check(undecided: usize, ballot: Ballot<PeerId>) -> Verdict {
-    if undecided > 1 && ballot.regime.unstamped().number == 0 {
+    if undecided > 1 && ballot.history_id.unstamped().number == 0 {
         return Err(format!("{undecided} configurations are not decided"));
     }
     Ok(())

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use election::{Epoch, Rank};
 use group::{Group, Register, Via};
-use history::{Ballot, Config, Entry, Index, Regime, RunningHash};
+use history::{Ballot, Config, Entry, HistoryId, Index, RunningHash};
 use overlay::PeerId;
 
 use super::Verdict;
@@ -51,7 +51,7 @@ pub struct Stand {
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Confirmed {
     /// The history of the log.
-    pub regime: Option<Regime<PeerId>>,
+    pub history_id: Option<HistoryId<PeerId>>,
     /// The number of confirmed places.
     pub decided: u64,
     /// The hash of all entries up to there.
@@ -100,29 +100,29 @@ impl Confirmed {
             Entry::Config(config) => Some((place, config.clone())),
             _ => None,
         };
-        let accepted_here = log.accepted().filter(|_| log.accepted_regime() == log.regime());
+        let accepted_here = log.accepted().filter(|_| log.accepted_history() == log.history_id());
         let later = (log.decided() + 1..=log.accepted_len()).filter_map(config_at);
         Self {
-            regime: log.regime(),
+            history_id: log.history_id(),
             decided: log.decided(),
             hash: log.hash(),
             configs: log.config().map(|(at, config)| (at, config.clone())).into_iter().chain(later).collect(),
-            ballots: (accepted_here, log.left()),
+            ballots: (accepted_here, log.abandoned()),
             waiting: group.unconfirmed(),
         }
     }
 
     fn is_of_one_log(&self, other: &Self) -> bool {
-        (self.regime, self.decided, self.hash) == (other.regime, other.decided, other.hash)
+        (self.history_id, self.decided, self.hash) == (other.history_id, other.decided, other.hash)
     }
 }
 
 /// Returns true if the peers of some history can confirm lines: a quorum of those that vote there, or half of them
 /// with the tie-breaker, without those that may have acknowledged what nobody here has, and have given it up.
 fn has_quorum(stands: &[Stand]) -> bool {
-    let histories: BTreeSet<_> = stands.iter().filter_map(|stand| stand.log.regime).collect();
+    let histories: BTreeSet<_> = stands.iter().filter_map(|stand| stand.log.history_id).collect();
     histories.into_iter().any(|history| {
-        let of: Vec<_> = stands.iter().filter(|stand| stand.log.regime == Some(history)).collect();
+        let of: Vec<_> = stands.iter().filter(|stand| stand.log.history_id == Some(history)).collect();
         let latest = of.iter().filter_map(|stand| stand.log.ballots.0).max();
         let counts = |stand: &Stand| match stand.log.ballots {
             (None, Some(left)) => Some(left) < latest,
@@ -195,7 +195,7 @@ pub fn check(stands: &[Stand]) -> Verdict {
 
 #[cfg(test)]
 mod tests {
-    use super::super::forged::{epoch, hash, peer, regime, stands};
+    use super::super::forged::{epoch, hash, history_id, peer, stands};
     use super::*;
 
     #[test]
@@ -213,7 +213,7 @@ mod tests {
             |stand| stand.links.clear(),
             |stand| stand.here.clear(),
             |stand| stand.names.1 = Some("another".into()),
-            |stand| stand.log.regime = Some(regime(2)),
+            |stand| stand.log.history_id = Some(history_id(2)),
             |stand| stand.log.decided -= 1,
             |stand| stand.log.hash = hash(2),
             |stand| stand.log.waiting = 1,
@@ -233,7 +233,7 @@ mod tests {
             stand.log.configs = vec![(1, config)];
         }
         stands[1].log.waiting = 1;
-        stands[2].log.regime = Some(regime(2));
+        stands[2].log.history_id = Some(history_id(2));
         check(&stands).unwrap();
         stands.iter_mut().for_each(|stand| stand.log.configs[0].1.voters = [1, 2, 8].map(peer).into());
         assert!(check(&stands).is_err(), "two of three are here");

@@ -84,7 +84,7 @@ coverage! {
     truncations: "truncating sync",
     /// A log was established in which a configuration was undecided.
     two_configurations: "establishment in two configurations",
-    /// A member left a lesser regime for a greater.
+    /// A member left a lesser history for a greater.
     switches: "switch of regimes",
     /// A leader whose history was not to stand handed the lead over.
     hand_overs: "leader of another history that handed over",

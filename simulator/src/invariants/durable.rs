@@ -42,9 +42,9 @@ mod tests {
         let ballot = ballot(2, 1);
         let promise = LogMessage::Promise(Promise {
             ballot,
-            chain: None,
-            left: None,
-            regime: None,
+            decided_history: None,
+            abandoned: None,
+            history_id: None,
             withheld: false,
             accepted: None,
             decided: 0,
@@ -54,9 +54,9 @@ mod tests {
         });
         let prepare = LogMessage::Prepare(Prepare {
             ballot,
-            person: false,
-            chain: None,
-            regime: None,
+            is_takeover: false,
+            decided_history: None,
+            history_id: None,
             config_index: 0,
             decided: 0,
             len: 0,

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use history::{Config, Regime};
+use history::{Config, HistoryId};
 use overlay::PeerId;
 
 use super::Verdict;
@@ -19,7 +19,7 @@ const STALE: Duration = Duration::from_secs(10);
 struct Member {
     id: PeerId,
     /// The history of what it knows to be decided, and of what it accepted.
-    of: [Option<Regime<PeerId>>; 2],
+    of: [Option<HistoryId<PeerId>>; 2],
 }
 
 /// The history of each process, and the time at which each history last had a quorum.
@@ -27,9 +27,9 @@ struct Member {
 pub struct Eligible {
     members: BTreeMap<u32, Member>,
     /// The last configuration of each history, with its place.
-    configs: BTreeMap<Regime<PeerId>, (u64, Config<PeerId>)>,
+    configs: BTreeMap<HistoryId<PeerId>, (u64, Config<PeerId>)>,
     /// The time at which each history last had a quorum.
-    had: BTreeMap<Regime<PeerId>, Instant>,
+    had: BTreeMap<HistoryId<PeerId>, Instant>,
     /// The stopped processes.
     asleep: BTreeMap<u32, Member>,
     woke: BTreeMap<u32, Instant>,
@@ -43,19 +43,19 @@ impl Eligible {
         &mut self,
         run: u32,
         id: PeerId,
-        of: [Option<Regime<PeerId>>; 2],
+        of: [Option<HistoryId<PeerId>>; 2],
         config: Option<(u64, &Config<PeerId>)>,
         now: Instant,
     ) {
         let member = Member { id, of };
-        let newer = |regime, at| self.configs.get(&regime).is_none_or(|(known, _)| *known < at);
-        let news = of[0].zip(config).filter(|(regime, (at, _))| newer(*regime, *at));
+        let newer = |history_id, at| self.configs.get(&history_id).is_none_or(|(known, _)| *known < at);
+        let news = of[0].zip(config).filter(|(history_id, (at, _))| newer(*history_id, *at));
         if self.members.get(&run) == Some(&member) && news.is_none() {
             return;
         }
         self.count(now);
-        if let Some((regime, (at, config))) = news {
-            self.configs.insert(regime, (at, config.clone()));
+        if let Some((history_id, (at, config))) = news {
+            self.configs.insert(history_id, (at, config.clone()));
         }
         self.members.insert(run, member);
         self.count(now);
@@ -90,7 +90,7 @@ impl Eligible {
     /// # Errors
     ///
     /// That has had no quorum for long.
-    pub fn note_given_up(&mut self, run: u32, to: Regime<PeerId>, now: Instant) -> Verdict {
+    pub fn note_given_up(&mut self, run: u32, to: HistoryId<PeerId>, now: Instant) -> Verdict {
         self.count(now);
         let is_old = |at: &Instant| now.saturating_duration_since(*at) > STALE;
         // Whoever was stopped acts on what came before.
@@ -103,13 +103,13 @@ impl Eligible {
 
     /// Notes which histories have a quorum.
     fn count(&mut self, now: Instant) {
-        for (regime, (_, config)) in &self.configs {
+        for (history_id, (_, config)) in &self.configs {
             let is_of = |voter: &&PeerId| {
-                self.members.values().any(|member| member.id == **voter && member.of.contains(&Some(*regime)))
+                self.members.values().any(|member| member.id == **voter && member.of.contains(&Some(*history_id)))
             };
             let (here, all) = (config.voters.iter().filter(is_of).count(), config.voters.len());
             if 2 * here > all || 2 * here == all && is_of(&&config.tie_breaker) {
-                self.had.insert(*regime, now);
+                self.had.insert(*history_id, now);
             }
         }
     }
@@ -117,7 +117,7 @@ impl Eligible {
 
 #[cfg(test)]
 mod tests {
-    use super::super::forged::{peer, regime, start};
+    use super::super::forged::{history_id, peer, start};
     use super::*;
 
     /// 1 is left of a group of three; 4 and 5 are a group.
@@ -128,7 +128,7 @@ mod tests {
             Config { tie_breaker: voters[0], voters, fork: None }
         };
         for (run, founder, voters) in [(1, 1, &[1, 2, 3][..]), (4, 4, &[4, 5]), (5, 4, &[4, 5])] {
-            let of = [Some(regime(founder)), None];
+            let of = [Some(history_id(founder)), None];
             story.note(run, peer(run.into()), of, Some((3, &config(voters))), now);
         }
         (story, now)
@@ -137,8 +137,8 @@ mod tests {
     #[test]
     fn a_history_that_is_given_up_for_one_without_a_quorum_is_seen() {
         let (mut eligible, now) = story();
-        eligible.note_given_up(1, regime(4), now).unwrap();
-        assert!(eligible.note_given_up(4, regime(1), now).is_err());
+        eligible.note_given_up(1, history_id(4), now).unwrap();
+        assert!(eligible.note_given_up(4, history_id(1), now).is_err());
     }
 
     #[test]
@@ -147,8 +147,8 @@ mod tests {
         for end in [(|eligible, now| eligible.ended(4, now)) as End, |eligible, now| eligible.paused(4, true, now)] {
             let (mut eligible, now) = story();
             end(&mut eligible, now);
-            eligible.note_given_up(1, regime(4), now + STALE).unwrap();
-            assert!(eligible.note_given_up(1, regime(4), now + STALE * 2).is_err());
+            eligible.note_given_up(1, history_id(4), now + STALE).unwrap();
+            assert!(eligible.note_given_up(1, history_id(4), now + STALE * 2).is_err());
         }
     }
 }

@@ -16,8 +16,8 @@ use std::time::{Duration, Instant};
 
 use chat::{Annotation, Chat, Room, Topic};
 use group::Message;
-use group::extension::is_chat;
-use history::{Entry, MessageId, Say};
+use group::layer::is_chat;
+use history::{Entry, LogRecord, MessageId};
 use overlay::PeerId;
 
 use super::Verdict;
@@ -207,7 +207,9 @@ impl Erasure {
 /// by the running hash, once the entry is decided.
 pub fn without_text(entry: &Entry<PeerId>) -> Entry<PeerId> {
     match entry {
-        Entry::Line(say) if is_chat(&say.body) => Entry::Line(Say { body: Default::default(), ..say.clone() }),
+        Entry::Record(record) if is_chat(&record.body) => {
+            Entry::Record(LogRecord { body: Default::default(), ..record.clone() })
+        }
         _ => entry.clone(),
     }
 }

@@ -5,7 +5,7 @@ use std::time::Instant;
 
 use election::{Epoch, Rank};
 use group::Register;
-use history::{Ballot, Config, Entry, MessageId, Regime, RunningHash, Session};
+use history::{Ballot, Config, Entry, HistoryId, MessageId, RunningHash, Session};
 use overlay::PeerId;
 use uuid::Uuid;
 
@@ -23,13 +23,13 @@ pub(super) fn epoch(counter: u64, leader: PeerId) -> Epoch<PeerId> {
     Epoch { counter, leader }
 }
 
-pub(super) fn regime(founder: u128) -> Regime<PeerId> {
-    Regime::founded(peer(founder))
+pub(super) fn history_id(founder: u128) -> HistoryId<PeerId> {
+    HistoryId::founded(peer(founder))
 }
 
-/// Of the first regime.
+/// Of the first history.
 pub(super) fn ballot(round: u64, leader: u128) -> Ballot<PeerId> {
-    Ballot { regime: regime(1), round, peer: peer(leader) }
+    Ballot { history_id: history_id(1), round, peer: peer(leader) }
 }
 
 pub(super) fn hash(n: u16) -> RunningHash {
@@ -62,7 +62,7 @@ pub(super) fn stands(count: u128) -> Vec<Stand> {
         register: Register::default(),
         log: Confirmed {
             ballots: (None, None),
-            regime: Some(regime(1)),
+            history_id: Some(history_id(1)),
             decided: 9,
             hash: hash(1),
             configs: vec![(1, Config { voters: all().collect(), tie_breaker: peer(1), fork: None })],

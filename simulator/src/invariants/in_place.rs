@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Instant;
 
-use history::{Index, MessageId, Regime, RunningHash};
+use history::{HistoryId, Index, MessageId, RunningHash};
 use overlay::PeerId;
 
 use super::Verdict;
@@ -19,7 +19,7 @@ pub struct Place {
     /// The running hash there.
     pub hash: RunningHash,
     /// The history that it is of.
-    pub regime: Option<Regime<PeerId>>,
+    pub history_id: Option<HistoryId<PeerId>>,
 }
 
 /// The reports to each owner.
@@ -28,7 +28,7 @@ pub struct InPlace {
     confirmed: BTreeMap<(u32, MessageId), Place>,
     taken_back: BTreeMap<(u32, MessageId), Place>,
     /// The time at which the log of each process began anew.
-    leapt: BTreeMap<u32, Instant>,
+    installed_snapshot: BTreeMap<u32, Instant>,
 }
 
 impl InPlace {
@@ -58,28 +58,33 @@ impl InPlace {
 
     /// The log of a process after a step, as its history and the running hash at each place: a line that lost
     /// its place to another history may get it back when that history is given up.
-    pub fn look(&mut self, run: u32, regime: Option<Regime<PeerId>>, hash_at: impl Fn(Index) -> Option<RunningHash>) {
+    pub fn look(
+        &mut self,
+        run: u32,
+        history_id: Option<HistoryId<PeerId>>,
+        hash_at: impl Fn(Index) -> Option<RunningHash>,
+    ) {
         let gave_way = |lost: &Place| match hash_at(lost.index) {
             Some(hash) => hash != lost.hash,
-            None => regime.is_some() && regime != lost.regime,
+            None => history_id.is_some() && history_id != lost.history_id,
         };
         self.taken_back.retain(|(of, _), lost| *of != run || !gave_way(lost));
     }
 
     /// Returns true if the log of a process begins anew at this moment, and takes back what it may have again.
     pub fn begins_anew(&self, run: u32, now: Instant) -> bool {
-        self.leapt.get(&run) == Some(&now)
+        self.installed_snapshot.get(&run) == Some(&now)
     }
 
     /// The log of a process went on from a snapshot, or began anew.
-    pub fn leapt(&mut self, run: u32, now: Instant) {
-        self.leapt.insert(run, now);
+    pub fn installed_snapshot(&mut self, run: u32, now: Instant) {
+        self.installed_snapshot.insert(run, now);
         self.taken_back.retain(|(of, _), _| *of != run);
     }
 
     /// A process has ended.
     pub fn ended(&mut self, run: u32) {
-        self.leapt.remove(&run);
+        self.installed_snapshot.remove(&run);
         self.confirmed.retain(|(of, _), _| *of != run);
         self.taken_back.retain(|(of, _), _| *of != run);
     }
@@ -87,11 +92,11 @@ impl InPlace {
 
 #[cfg(test)]
 mod tests {
-    use super::super::forged::{hash, line, regime, start};
+    use super::super::forged::{hash, history_id, line, start};
     use super::*;
 
     fn place(index: u64, at: u16) -> Place {
-        Place { index: Index::new(index).unwrap(), hash: hash(at), regime: Some(regime(1)) }
+        Place { index: Index::new(index).unwrap(), hash: hash(at), history_id: Some(history_id(1)) }
     }
 
     /// A line was confirmed at the fourth place, and told unconfirmed.
@@ -114,7 +119,7 @@ mod tests {
     fn a_line_may_have_its_place_again_after_another_history_stood_there() {
         let again = |of: u128, between: Option<RunningHash>| {
             let mut story = taken_back();
-            story.look(1, Some(regime(of)), |_| between);
+            story.look(1, Some(history_id(of)), |_| between);
             story.note_confirmed(1, line(0), Some(place(4, 1)))
         };
         again(2, Some(hash(2))).unwrap();
@@ -127,7 +132,7 @@ mod tests {
         let now = start();
         let mut story = InPlace::default();
         story.note_confirmed(1, line(0), Some(place(4, 1))).unwrap();
-        story.leapt(1, now);
+        story.installed_snapshot(1, now);
         story.note_unconfirmed(1, line(0), now);
         story.note_confirmed(1, line(0), Some(place(4, 1))).unwrap();
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use history::{Ballot, Lineage, Regime, RunningHash};
+use history::{Ballot, HistoryId, Lineage, RunningHash};
 use overlay::PeerId;
 
 use super::Verdict;
@@ -18,20 +18,20 @@ struct Place {
 /// The decisions, and the ballots under which logs were established.
 #[derive(Debug, Default)]
 pub struct Kept {
-    decided: BTreeMap<(Regime<PeerId>, u64), Place>,
-    greatest: BTreeMap<Regime<PeerId>, Ballot<PeerId>>,
+    decided: BTreeMap<(HistoryId<PeerId>, u64), Place>,
+    greatest: BTreeMap<HistoryId<PeerId>, Ballot<PeerId>>,
 }
 
 impl Kept {
     /// Somebody has decided a place.
-    pub fn note_decided(&mut self, regime: Regime<PeerId>, place: u64, hash: RunningHash) {
-        let by = self.greatest.get(&regime).copied();
-        self.decided.entry((regime, place)).or_insert(Place { hash, by });
+    pub fn note_decided(&mut self, history_id: HistoryId<PeerId>, place: u64, hash: RunningHash) {
+        let by = self.greatest.get(&history_id).copied();
+        self.decided.entry((history_id, place)).or_insert(Place { hash, by });
     }
 
     /// Returns true if anybody has decided a place.
-    pub fn is_decided(&self, regime: Regime<PeerId>, place: u64) -> bool {
-        self.decided.contains_key(&(regime, place))
+    pub fn is_decided(&self, history_id: HistoryId<PeerId>, place: u64) -> bool {
+        self.decided.contains_key(&(history_id, place))
     }
 
     /// A log of these histories is established, with these running hashes after `from`.
@@ -46,8 +46,8 @@ impl Kept {
         from: u64,
         hashes: &[RunningHash],
     ) -> Verdict {
-        let Some(regime) = lineage.regime() else { return Ok(()) };
-        let greatest = self.greatest.entry(regime).or_insert(ballot);
+        let Some(history_id) = lineage.history_id() else { return Ok(()) };
+        let greatest = self.greatest.entry(history_id).or_insert(ballot);
         *greatest = ballot.max(*greatest);
         let end = from + hashes.len() as u64;
         let lacks = self.decided.iter().find(|((of, place), known)| {
@@ -66,17 +66,17 @@ impl Kept {
 
 #[cfg(test)]
 mod tests {
-    use super::super::forged::{ballot, hash, peer, regime};
+    use super::super::forged::{ballot, hash, history_id, peer};
     use super::*;
 
     #[test]
     fn a_log_that_lacks_what_was_decided_is_seen() {
-        let (of, other) = (Lineage::known_from(1, regime(1)), Lineage::known_from(1, regime(2)));
+        let (of, other) = (Lineage::known_from(1, history_id(1)), Lineage::known_from(1, history_id(2)));
         let story = || {
             let mut kept = Kept::default();
             kept.note_established(ballot(1, 1), &of, 0, &[]).unwrap();
-            kept.note_decided(regime(1), 1, hash(1));
-            kept.note_decided(regime(1), 2, hash(2));
+            kept.note_decided(history_id(1), 1, hash(1));
+            kept.note_decided(history_id(1), 2, hash(2));
             kept
         };
         story().note_established(ballot(2, 2), &of, 0, &[hash(1), hash(2), hash(3)]).unwrap();
@@ -88,12 +88,12 @@ mod tests {
 
     #[test]
     fn a_takeover_that_lacks_what_was_decided_before_it_is_seen() {
-        let before = Lineage::known_from(1, regime(1));
-        let after = before.then(&[(3, regime(1).taken_over(peer(2)))]);
+        let before = Lineage::known_from(1, history_id(1));
+        let after = before.then(&[(3, history_id(1).taken_over(peer(2)))]);
         let story = || {
             let mut kept = Kept::default();
             kept.note_established(ballot(1, 1), &before, 0, &[]).unwrap();
-            (1..=4).for_each(|place| kept.note_decided(regime(1), place, hash(u16::try_from(place).unwrap())));
+            (1..=4).for_each(|place| kept.note_decided(history_id(1), place, hash(u16::try_from(place).unwrap())));
             kept
         };
         story().note_established(ballot(2, 2), &after, 0, &[hash(1), hash(2), hash(8), hash(9)]).unwrap();

@@ -88,7 +88,7 @@ impl Locks {
         }
         match ledger.holders.insert(name.into(), (token, ends)) {
             Some((earlier, _)) if token <= earlier => Err(format!("exclusive lock: {token:?} follows {earlier:?}")),
-            Some((earlier, ends)) if now < ends && earlier.regime == token.regime => {
+            Some((earlier, ends)) if now < ends && earlier.history_id == token.history_id => {
                 Err(format!("exclusive lock: a holder of {name} begins {:?} before the last ends", ends - now))
             }
             _ => Ok(()),

@@ -7,7 +7,7 @@ use std::time::Instant;
 use history::{Config, Entry, Index, Lineage, Log, Session};
 use overlay::PeerId;
 
-use super::advance::{Advance, Standing};
+use super::advance::{Advance, Position};
 use super::agreement::Agreement;
 use super::attempts::Attempts;
 use super::ballots::Ballots;
@@ -50,7 +50,7 @@ impl Logs {
     ///
     /// Some rule does not hold.
     pub fn look(&mut self, run: u32, log: &Log<PeerId>, coverage: &mut Coverage, at: Instant) -> Verdict {
-        let now = standing(log);
+        let now = position(log);
         let before = self.advance.last(run);
         let is_first = self.seen.insert(run);
         if now == before {
@@ -70,9 +70,11 @@ impl Logs {
         self.look_at_accepted(log, before, now, coverage)?;
         if let Some(ballot) = now.established.filter(|_| now.established != before.established) {
             coverage.two_configurations += u64::from(log.undecided_configs() > 0);
-            let regime = accepted_lineage(log).regime();
-            coverage.dead_takeovers +=
-                u64::from(regime.is_some_and(|regime| regime.unstamped().number < ballot.regime.unstamped().number));
+            let history_id = accepted_lineage(log).history_id();
+            coverage.dead_takeovers += u64::from(
+                history_id
+                    .is_some_and(|history_id| history_id.unstamped().number < ballot.history_id.unstamped().number),
+            );
             self.ballots.note_leader(run, log.me(), ballot)?;
             let mut hash = log.hash();
             let places = (now.decided + 1..=now.len).filter_map(|place| log.accepted_entry(Index::new(place)?));
@@ -91,21 +93,21 @@ impl Logs {
         &mut self,
         run: u32,
         log: &Log<PeerId>,
-        before: Standing,
+        before: Position,
         coverage: &mut Coverage,
         at: Instant,
     ) -> Verdict {
-        let Some(regime) = log.regime() else { return Ok(()) };
-        if log.fixed_voters().is_some() && regime.number == 0 {
-            self.histories.note_charter(regime);
+        let Some(history_id) = log.history_id() else { return Ok(()) };
+        if log.fixed_voters().is_some() && history_id.number == 0 {
+            self.histories.note_initial_config(history_id);
         }
-        coverage.takeovers += u64::from(self.histories.note(log.me(), regime)?);
-        let of = [Some(regime), accepted_lineage(log).regime()];
+        coverage.takeovers += u64::from(self.histories.note(log.me(), history_id)?);
+        let of = [Some(history_id), accepted_lineage(log).history_id()];
         self.eligible.note(run, log.me(), of, log.config(), at);
-        let goes_on = before.regime.is_none() || log.lineage().at(before.decided) == before.regime;
+        let goes_on = before.history_id.is_none() || log.lineage().at(before.decided) == before.history_id;
         if !goes_on {
             coverage.given_up += 1;
-            self.eligible.note_given_up(run, regime, at)?;
+            self.eligible.note_given_up(run, history_id, at)?;
         }
         let is_founder = log.config().is_some_and(|(at, config)| at == 1 && config.voters == [log.me()]);
         self.eligible.note_unused(run, is_founder && log.applied().is_empty());
@@ -115,31 +117,33 @@ impl Logs {
     fn look_at_decided(
         &mut self,
         log: &Log<PeerId>,
-        before: Standing,
-        now: Standing,
+        before: Position,
+        now: Position,
         coverage: &mut Coverage,
     ) -> Verdict {
-        let switched = before.regime.is_some() && before.regime != now.regime;
+        let switched = before.history_id.is_some() && before.history_id != now.history_id;
         coverage.switches += u64::from(switched);
-        let from = if before.regime == now.regime { before.decided } else { 0 };
+        let from = if before.history_id == now.history_id { before.decided } else { 0 };
         for place in from + 1..log.first_in_memory().min(now.decided + 1) {
-            if let Some(regime) = log.lineage().at(place).filter(|regime| !self.kept.is_decided(*regime, place)) {
-                self.causes.note_unseen(regime, place);
+            if let Some(history_id) =
+                log.lineage().at(place).filter(|history_id| !self.kept.is_decided(*history_id, place))
+            {
+                self.causes.note_unseen(history_id, place);
             }
         }
         let mut config = None;
         for place in from.max(log.first_in_memory() - 1) + 1..=now.decided {
             let entry = Index::new(place).and_then(|index| log.get(index));
-            if let (Some(hash), Some(regime)) = (log.hash_at(place), log.lineage().at(place)) {
+            if let (Some(hash), Some(history_id)) = (log.hash_at(place), log.lineage().at(place)) {
                 let same = before.established.filter(|_| before.established == now.established);
                 if let Some(ballot) = same {
-                    self.attempts.note(regime, place, ballot, hash)?;
+                    self.attempts.note(history_id, place, ballot, hash)?;
                 }
-                if let Some(Entry::Line(say)) = entry.as_deref() {
-                    self.causes.note_decided(say.id, regime, place);
+                if let Some(Entry::Record(record)) = entry.as_deref() {
+                    self.causes.note_decided(record.id, history_id, place);
                 }
-                self.agreement.note(regime, place, hash)?;
-                self.kept.note_decided(regime, place, hash);
+                self.agreement.note(history_id, place, hash)?;
+                self.kept.note_decided(history_id, place, hash);
             }
             if let Some(Entry::Config(next)) = entry.as_deref() {
                 let earlier = || (1..place).rev().find_map(|at| config_at(log, at));
@@ -155,8 +159,8 @@ impl Logs {
     fn look_at_accepted(
         &mut self,
         log: &Log<PeerId>,
-        before: Standing,
-        now: Standing,
+        before: Position,
+        now: Position,
         coverage: &mut Coverage,
     ) -> Verdict {
         let Some(ballot) = now.accepted else { return Ok(()) };
@@ -181,13 +185,13 @@ impl Logs {
     }
 }
 
-fn standing(log: &Log<PeerId>) -> Standing {
-    Standing {
-        regime: log.regime(),
+fn position(log: &Log<PeerId>) -> Position {
+    Position {
+        history_id: log.history_id(),
         decided: log.decided(),
         promised: log.promised(),
         accepted: log.accepted(),
-        left: log.left(),
+        abandoned: log.abandoned(),
         len: log.accepted_len(),
         established: log.established(),
     }
@@ -195,7 +199,7 @@ fn standing(log: &Log<PeerId>) -> Standing {
 
 /// The histories of what a member accepted.
 fn accepted_lineage(log: &Log<PeerId>) -> Lineage<PeerId> {
-    let begins = |place| accepted_config(log, place)?.fork.map(|fork| (place, fork.regime));
+    let begins = |place| accepted_config(log, place)?.fork.map(|fork| (place, fork.history_id));
     let later: Vec<_> = (log.decided() + 1..=log.accepted_len()).filter_map(begins).collect();
     log.lineage().then(&later)
 }
@@ -220,9 +224,9 @@ mod tests {
     use std::sync::Arc;
     use std::time::Instant;
 
-    use history::{Entries, Lesson, LogConfig, LogMessage, RunningHash, Say, SyncPiece};
+    use history::{CatchUpBatch, Entries, LogConfig, LogMessage, LogRecord, RunningHash, SyncPiece};
 
-    use super::super::forged::{ballot, line, peer, regime, start};
+    use super::super::forged::{ballot, history_id, line, peer, start};
     use super::*;
 
     fn founded() -> Arc<Entry<PeerId>> {
@@ -231,7 +235,7 @@ mod tests {
 
     fn entry(number: u64) -> Arc<Entry<PeerId>> {
         let id = line(number);
-        Arc::new(Entry::Line(Say {
+        Arc::new(Entry::Record(LogRecord {
             id,
             lamport: 1,
             after: None,
@@ -250,7 +254,7 @@ mod tests {
         log.handle_leader(Some(peer(9)), now);
         log.handle_message(
             peer(9),
-            LogMessage::Learn(Lesson { regime: regime(1), from: 0, hash, entries, decided }),
+            LogMessage::Learn(CatchUpBatch { history_id: history_id(1), from: 0, hash, entries, decided }),
             now,
         );
         assert_eq!(log.decided(), decided);
@@ -262,8 +266,9 @@ mod tests {
         let mut log = Log::new(peer(me), LogConfig::default(), now);
         let entries: Entries<PeerId> = std::iter::once(founded()).chain(entries.iter().cloned()).collect();
         let (hash, len) = (Some(RunningHash::default()), entries.len());
-        let (ballot, regime) = (ballot(1, 9), Some(regime(1)));
-        let sync = LogMessage::Sync(SyncPiece { ballot, regime, prior: None, start: 0, hash, from: 0, entries, len });
+        let (ballot, history_id) = (ballot(1, 9), Some(history_id(1)));
+        let sync =
+            LogMessage::Sync(SyncPiece { ballot, history_id, prior: None, start: 0, hash, from: 0, entries, len });
         log.handle_message(peer(9), sync, now);
         log
     }

@@ -159,7 +159,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::{Duration, Instant};
 
 use group::{Event, Group, Proposal, ProposalState};
-use history::{Index, Regime};
+use history::{HistoryId, Index};
 use overlay::{Incarnation, Overlay, PeerId};
 
 use self::convergence::Stand;
@@ -169,7 +169,7 @@ pub use self::coverage::Coverage;
 pub type Verdict = Result<(), String>;
 
 /// The history of a log, or `None` while the log is blank.
-pub type History = Option<Regime<PeerId>>;
+pub type History = Option<HistoryId<PeerId>>;
 
 /// The longest time for an answer: five seconds, and the lateness of timers.
 const ANSWERED: Duration = Duration::from_millis(5100);
@@ -282,8 +282,8 @@ pub struct Invariants {
     outranked: BTreeSet<u32>,
     /// True if anybody's log has its beginning no longer in memory.
     forgets: bool,
-    /// True if a log gave way to that of another regime, and no longer had in memory all that it had confirmed: what an
-    /// author said there first may be lost, and then what it says next waits for that for ever.
+    /// True if a log gave way to that of another history, and no longer had in memory all that it had confirmed: what
+    /// an author said there first may be lost, and then what it says next waits for that for ever.
     pub gave_way: bool,
     /// Events that happen seldom.
     pub coverage: Coverage,
@@ -360,7 +360,7 @@ impl Invariants {
             self.rosters.note(run, version, &group.roster().collect::<Vec<_>>(), &users)?;
         }
         bounds::check(&group.sizes(), overlay.known())?;
-        self.look_for_leaps(run, group, now);
+        self.look_for_snapshot_installs(run, group, now);
         let log = group.history().log();
         self.logs.look(run, log, &mut self.coverage, now)?;
         self.writes.look(run, group)?;
@@ -369,17 +369,17 @@ impl Invariants {
         }
         self.fences.note_seen(run, log.seen(), now);
         let decided_hash = |index: Index| log.hash_at(index.number()).filter(|_| index.number() <= log.decided());
-        self.in_place.look(run, log.regime(), decided_hash);
+        self.in_place.look(run, log.history_id(), decided_hash);
         self.look_for_hand_overs(run, group);
         self.forgets |= log.first_in_memory() > 1;
         // Whoever accepted a takeover does not drop that for a snapshot of the history before, unless a leader of that
         // shows itself.
         // A member with a disk also puts a snapshot off, for a bounded time, while somebody may have the entries.
-        if self.forgets && (log.meets_others() || log.accepted_regime() != log.regime() || log.seeks_source(now)) {
+        if self.forgets && (log.meets_others() || log.accepted_history() != log.history_id() || log.seeks_source(now)) {
             self.spread.note_apart(run, now);
         }
-        if let Some(regime) = log.regime() {
-            self.tables.note(run, (regime, log.decided()), log.applied())?;
+        if let Some(history_id) = log.history_id() {
+            self.tables.note(run, (history_id, log.decided()), log.applied())?;
         }
         self.proposals.look(run, group)?;
         if group.is_member() {
@@ -390,14 +390,14 @@ impl Invariants {
 
     /// Looks whether a process went on from a snapshot, or began its log anew: before its owner hears of anything that
     /// follows.
-    pub fn look_for_leaps(&mut self, run: u32, group: &Group, now: Instant) {
-        if !self.once.leapt(run, group.history().log().leaps()) {
+    pub fn look_for_snapshot_installs(&mut self, run: u32, group: &Group, now: Instant) {
+        if !self.once.installed_snapshot(run, group.history().log().snapshot_installs()) {
             return;
         }
-        self.spread.note_leapt(run);
-        self.in_place.leapt(run, now);
-        let before = self.logs.advance.last(run).regime;
-        self.gave_way |= before.is_some() && before != group.history().log().regime();
+        self.spread.note_snapshot_install(run);
+        self.in_place.installed_snapshot(run, now);
+        let before = self.logs.advance.last(run).history_id;
+        self.gave_way |= before.is_some() && before != group.history().log().history_id();
         let open = |proposal: &Proposal| proposal.state == ProposalState::Open;
         let from_snapshot = group.history().log().first_in_memory() > 1;
         self.coverage.snapshots += u64::from(from_snapshot);

@@ -26,7 +26,7 @@ struct Told {
     /// another history.
     firsts: BTreeMap<Session, u64>,
     /// The number of times that its log went on from a snapshot, or began anew.
-    leaps: u64,
+    snapshot_installs: u64,
     /// The lines shown as said earlier, which may have had their places before the process was there.
     earlier: BTreeSet<MessageId>,
     /// All that ever was: what loses the place that a newcomer was told of may have another before it.
@@ -48,11 +48,11 @@ impl Once {
 
     /// Notes how often the log of a process went on from a snapshot, or began anew; whether that is more often than
     /// before.
-    pub fn leapt(&mut self, run: u32, leaps: u64) -> bool {
+    pub fn installed_snapshot(&mut self, run: u32, snapshot_installs: u64) -> bool {
         let told = self.told.entry(run).or_default();
-        let more = leaps > told.leaps;
+        let more = snapshot_installs > told.snapshot_installs;
         if more {
-            told.leaps = leaps;
+            told.snapshot_installs = snapshot_installs;
             // What comes next may be anything.
             told.places.clear();
             told.aside.clear();
@@ -217,9 +217,9 @@ mod tests {
         let mut once = Once::default();
         (0..9).for_each(|number| once.note_said(line(number)));
         once.note_confirmed(1, line(0), at(2), |_| false).unwrap();
-        assert!(once.leapt(1, 1));
+        assert!(once.installed_snapshot(1, 1));
         once.note_confirmed(1, line(4), at(7), |_| false).unwrap();
-        assert!(!once.leapt(1, 1));
+        assert!(!once.installed_snapshot(1, 1));
         assert!(once.note_confirmed(1, line(8), at(9), |_| false).is_err());
     }
 

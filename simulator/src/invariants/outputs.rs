@@ -49,7 +49,7 @@ impl Invariants {
             AppAction::Submitted(request, id) => self.requests.note_answer(*request, id.is_some()),
             AppAction::ReadIndex(request, index) => {
                 // A read that waits for an undecided takeover is served in the history that this begins.
-                let history = if Some(log.decided()) < *index { log.accepted_regime() } else { log.regime() };
+                let history = if Some(log.decided()) < *index { log.accepted_history() } else { log.history_id() };
                 index.map_or(Ok(()), |index| self.services.check_read(*request, history, index))?;
                 self.requests.note_answer(*request, index.is_some())
             }
@@ -190,10 +190,10 @@ impl Invariants {
                     |of| (first..last).filter_map(|at| log.get(Index::new(at)?)).any(|entry| skips(&entry, of));
                 let leaves_out = |of| self.logs.left_out.contains(&of) || is_here(of);
                 self.once.note_confirmed(run, *id, *index, leaves_out)?;
-                let regime = log.lineage().at(index.number()).filter(|_| index.number() <= log.decided());
-                let place = log.hash_at(index.number()).map(|hash| Place { index: *index, hash, regime });
+                let history_id = log.lineage().at(index.number()).filter(|_| index.number() <= log.decided());
+                let place = log.hash_at(index.number()).map(|hash| Place { index: *index, hash, history_id });
                 self.in_place.note_confirmed(run, *id, place)?;
-                self.logs.causes.note_confirmed(run, *id, regime);
+                self.logs.causes.note_confirmed(run, *id, history_id);
                 if log.fixed_voters().is_some() {
                     self.merged_chat.note_confirmed(log.me(), *id);
                 }

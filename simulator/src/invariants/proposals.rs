@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use election::Epoch;
 use group::{Group, Proposal, ProposalState, Task};
-use history::{Ballot, MessageId, Regime};
+use history::{Ballot, HistoryId, MessageId};
 use overlay::PeerId;
 
 use super::Verdict;
@@ -16,9 +16,9 @@ type Lead = (Option<(Epoch<PeerId>, u64)>, u64);
 #[derive(Debug, Default)]
 pub struct Proposals {
     /// The proposals up to a place of the log, as the first process told that had it.
-    folds: BTreeMap<(Regime<PeerId>, u64), Vec<Proposal>>,
+    folds: BTreeMap<(HistoryId<PeerId>, u64), Vec<Proposal>>,
     /// The history and the place up to which the log of each process was checked.
-    at: BTreeMap<u32, (Regime<PeerId>, u64)>,
+    at: BTreeMap<u32, (HistoryId<PeerId>, u64)>,
     /// The roster of each leader, and the length of its log, at the last look.
     led: BTreeMap<u32, Lead>,
     /// The owners that have ever consented to each proposal.
@@ -67,8 +67,8 @@ impl Proposals {
     /// Some rule does not hold.
     pub fn look(&mut self, run: u32, group: &Group) -> Verdict {
         let log = group.history().log();
-        let Some(regime) = log.regime() else { return Ok(()) };
-        let here = (regime, log.decided());
+        let Some(history_id) = log.history_id() else { return Ok(()) };
+        let here = (history_id, log.decided());
         let before = self.at.insert(run, here);
         let leads = group.believes_to_lead() && group.roster_version().map(|(epoch, _)| epoch) == group.newest_epoch();
         let ballot = log.established().filter(|_| leads);
@@ -107,7 +107,7 @@ impl Proposals {
     /// # Errors
     ///
     /// Another makes something else of it.
-    pub fn note_fold(&mut self, at: (Regime<PeerId>, u64), proposals: &[Proposal]) -> Verdict {
+    pub fn note_fold(&mut self, at: (HistoryId<PeerId>, u64), proposals: &[Proposal]) -> Verdict {
         let known = self.folds.entry(at).or_insert_with(|| proposals.to_vec());
         if known != proposals {
             return Err(format!("the log up to {} amounts to {proposals:?}, elsewhere to {known:?}", at.1));
@@ -123,7 +123,7 @@ impl Proposals {
     pub fn note_outcomes(
         &mut self,
         run: u32,
-        before: Option<(Regime<PeerId>, u64)>,
+        before: Option<(HistoryId<PeerId>, u64)>,
         ballot: Option<Ballot<PeerId>>,
         proposals: &[Proposal],
     ) -> Verdict {
@@ -158,7 +158,7 @@ impl Proposals {
 
 #[cfg(test)]
 mod tests {
-    use super::super::forged::{ballot, line, peer, regime};
+    use super::super::forged::{ballot, history_id, line, peer};
     use super::*;
 
     fn proposal(state: ProposalState, consents: usize, waiting: usize) -> Proposal {
@@ -182,10 +182,10 @@ mod tests {
     fn two_that_make_different_things_of_one_log_are_seen() {
         let mut proposals = Proposals::default();
         let open = [proposal(ProposalState::Open, 1, 1)];
-        proposals.note_fold((regime(1), 4), &open).unwrap();
-        proposals.note_fold((regime(1), 4), &open).unwrap();
-        proposals.note_fold((regime(2), 4), &[]).unwrap();
-        assert!(proposals.note_fold((regime(1), 4), &[proposal(ProposalState::Open, 2, 0)]).is_err());
+        proposals.note_fold((history_id(1), 4), &open).unwrap();
+        proposals.note_fold((history_id(1), 4), &open).unwrap();
+        proposals.note_fold((history_id(2), 4), &[]).unwrap();
+        assert!(proposals.note_fold((history_id(1), 4), &[proposal(ProposalState::Open, 2, 0)]).is_err());
     }
 
     #[test]
@@ -202,7 +202,7 @@ mod tests {
     #[test]
     fn an_acceptance_after_the_members_have_changed_is_seen() {
         let accepted = [proposal(ProposalState::Accepted, 1, 0)];
-        let at = |decided: u64| Some((regime(1), decided));
+        let at = |decided: u64| Some((history_id(1), decided));
         let mut proposals = Proposals::default();
         proposals.note_changed(1, line(0), ballot(3, 1), 7);
         proposals.note_outcomes(1, at(6), Some(ballot(3, 1)), &accepted).unwrap();

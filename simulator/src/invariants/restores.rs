@@ -1,6 +1,7 @@
 //! Separate restores: no entry or fact passes between a restored group and the original, or another backup's restore.
 //!
-//! The check does not rely on charters. A blank member belongs to the first group with which it exchanges content.
+//! The check does not rely on initial configurations. A blank member belongs to the first group with which it exchanges
+//! content.
 
 use std::collections::BTreeMap;
 

@@ -15,12 +15,12 @@ use overlay::{PeerId, decode, encode};
 use super::Verdict;
 use super::erasure::is_erased;
 
-/// The variants of the messages about later facts, and the number of buckets in a digest, as version 0.1.2 has them.
+/// The variants of the messages about extended facts, and the number of buckets in a digest, as version 0.1.2 has them.
 const FACTS: u32 = 0;
 const DIGEST: u32 = 1;
 const BUCKETS: usize = 256;
 
-/// The first kind of later fact that belongs to rooms and edits.
+/// The first kind of extended fact that belongs to rooms and edits.
 const ROOM_KIND: u32 = 14;
 
 /// What has been written in rooms.
@@ -70,7 +70,7 @@ impl Rooms {
         self.with_dead_holder.contains(&id)
     }
 
-    /// Notes the content of an envelope about later facts.
+    /// Notes the content of an envelope about extended facts.
     pub fn note_gossip(&mut self, content: &[u8]) {
         if let Ok((FACTS, facts)) = decode::<(u32, Vec<Vec<u8>>)>(content) {
             self.facts.extend(facts);
@@ -106,11 +106,11 @@ impl Rooms {
     pub fn check_beside_older(&self, mut chat: Chat, now: Instant) -> Verdict {
         let older = PeerId::new(uuid::Uuid::max());
         let mut theirs = Self { facts: self.facts.clone(), ..Self::default() };
-        chat.handle_later_message(older, &encode(&(FACTS, &self.facts)).expect("they are few"), now);
-        chat.handle_later_message(older, &encode(&(DIGEST, self.digest(), true)).expect("it is short"), now);
+        chat.handle_extended_message(older, &encode(&(FACTS, &self.facts)).expect("they are few"), now);
+        chat.handle_extended_message(older, &encode(&(DIGEST, self.digest(), true)).expect("it is short"), now);
         let mut digest = None;
         while let Some(action) = chat.poll_action() {
-            if let Action::SendLater(_, content) = action {
+            if let Action::SendExtended(_, content) = action {
                 theirs.note_gossip(&content);
                 digest = decode::<(u32, Vec<u64>, bool)>(&content).ok().map(|(_, digest, _)| digest);
             }
@@ -145,7 +145,7 @@ impl Rooms {
     }
 }
 
-/// Returns an envelope about later facts as a member would send it that keeps only the latest state of each room.
+/// Returns an envelope about extended facts as a member would send it that keeps only the latest state of each room.
 pub(crate) fn without_lesser_rooms(content: &[u8], chat: &Chat) -> Vec<u8> {
     let Ok((FACTS, mut facts)) = decode::<(u32, Vec<Vec<u8>>)>(content) else { return content.into() };
     facts.retain(|fact| match decode::<(u32, chat::Room)>(fact) {

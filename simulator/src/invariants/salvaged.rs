@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use group::body::Body;
-use history::{Ballot, Entry, Index, Log, Say, Session};
+use history::{Ballot, Entry, Index, Log, LogRecord, Session};
 use overlay::PeerId;
 
 use super::Verdict;
@@ -29,7 +29,7 @@ impl Salvaged {
         let skip = |at| {
             let Entry::Skip { session, next } = *entry(at)? else { return None };
             let previous = (log.first_in_memory()..at).rev().find_map(|at| match &*entry(at)? {
-                Entry::Line(say) if say.id.session == session => Some(say.id.number + 1),
+                Entry::Record(record) if record.id.session == session => Some(record.id.number + 1),
                 Entry::Skip { session: of, next } if *of == session => Some(*next),
                 _ => None,
             });
@@ -44,10 +44,11 @@ impl Salvaged {
 /// # Errors
 ///
 /// The disk holds chat that the skip covers.
-pub fn check_skip<'a>((session, numbers): &Skip, mut displaced: impl Iterator<Item = &'a Say>) -> Verdict {
-    let covered = displaced
-        .find(|say| say.id.session == *session && numbers.contains(&say.id.number) && Body::is_line(&say.body));
-    covered.map_or(Ok(()), |say| Err(format!("it skips {}, which a reachable disk holds", say.id)))
+pub fn check_skip<'a>((session, numbers): &Skip, mut displaced: impl Iterator<Item = &'a LogRecord>) -> Verdict {
+    let covered = displaced.find(|record| {
+        record.id.session == *session && numbers.contains(&record.id.number) && Body::is_line(&record.body)
+    });
+    covered.map_or(Ok(()), |record| Err(format!("it skips {}, which a reachable disk holds", record.id)))
 }
 
 /// Checks the displaced lines of a member whose group has a quorum and is at rest.
@@ -55,7 +56,8 @@ pub fn check_skip<'a>((session, numbers): &Skip, mut displaced: impl Iterator<It
 /// # Errors
 ///
 /// The log has neither confirmed nor skipped one that is chat.
-pub fn check_at_rest<'a>(log: &Log<PeerId>, mut displaced: impl Iterator<Item = &'a Say>) -> Verdict {
-    let left = displaced.find(|say| log.applied().next(say.id.session) <= say.id.number && Body::is_line(&say.body));
-    left.map_or(Ok(()), |say| Err(format!("the history lacks {}, which a reachable disk holds", say.id)))
+pub fn check_at_rest<'a>(log: &Log<PeerId>, mut displaced: impl Iterator<Item = &'a LogRecord>) -> Verdict {
+    let left = displaced
+        .find(|record| log.applied().next(record.id.session) <= record.id.number && Body::is_line(&record.body));
+    left.map_or(Ok(()), |record| Err(format!("the history lacks {}, which a reachable disk holds", record.id)))
 }

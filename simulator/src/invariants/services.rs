@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use group::Lease;
-use history::{Ballot, Entry, Index, Lineage, Log, MessageId, Regime};
+use history::{Ballot, Entry, HistoryId, Index, Lineage, Log, MessageId};
 use overlay::PeerId;
 
 use super::floor::Floor;
@@ -19,13 +19,13 @@ use super::{History, Verdict};
 /// What has happened in such a group.
 #[derive(Debug, Default)]
 pub struct Services {
-    foundation: Option<Regime<PeerId>>,
+    foundation: Option<HistoryId<PeerId>>,
     /// The latest job of each history. A new history starts with the greatest token of all.
     latest_jobs: BTreeMap<History, Job>,
     /// The confirmed entries of the application, by index and history.
-    entries: BTreeMap<(u64, Option<Regime<PeerId>>), MessageId>,
+    entries: BTreeMap<(u64, Option<HistoryId<PeerId>>), MessageId>,
     /// The last fold of those entries, with its index and history, so that the next check goes on from there.
-    last_fold: Cell<(u64, Option<Regime<PeerId>>, u64)>,
+    last_fold: Cell<(u64, Option<HistoryId<PeerId>>, u64)>,
     floors: BTreeMap<History, Floor>,
     /// The history of each member's accepted log, and the greatest length that the log has had there.
     accepted: BTreeMap<PeerId, (History, u64)>,
@@ -65,9 +65,9 @@ impl Services {
     /// # Errors
     ///
     /// This foundation is not the first.
-    pub fn note_history(&mut self, regime: Regime<PeerId>) -> Verdict {
-        if regime.number == 0 && *self.foundation.get_or_insert(regime) != regime {
-            return Err(format!("single foundation: {regime:?} is a second history"));
+    pub fn note_history(&mut self, history_id: HistoryId<PeerId>) -> Verdict {
+        if history_id.number == 0 && *self.foundation.get_or_insert(history_id) != history_id {
+            return Err(format!("single foundation: {history_id:?} is a second history"));
         }
         Ok(())
     }
@@ -175,7 +175,7 @@ impl Services {
     /// # Errors
     ///
     /// Its index is less, within the same history.
-    pub fn check_read(&mut self, request: u64, history: Option<Regime<PeerId>>, index: u64) -> Verdict {
+    pub fn check_read(&mut self, request: u64, history: Option<HistoryId<PeerId>>, index: u64) -> Verdict {
         match self.reads.remove(&request).and_then(|mut least| least.remove(&history)) {
             Some(least) if index < least => {
                 Err(format!("linearizable reads: a read gets #{index}, and #{least} was confirmed before it began"))
@@ -211,12 +211,12 @@ impl Services {
 
     /// Notes the entries that a sole voter confirms as it starts, for which it has no events.
     pub fn note_restored(&mut self, log: &Log<PeerId>) {
-        let Some(floor) = self.floors.get(&log.regime()).filter(|floor| floor.voters == Some(1)) else { return };
+        let Some(floor) = self.floors.get(&log.history_id()).filter(|floor| floor.voters == Some(1)) else { return };
         for index in (floor.index + 1..=log.decided()).filter_map(Index::new) {
-            if let Some(Entry::Line(say)) = log.get(index).as_deref()
-                && group::own_entry(index, say).is_some()
+            if let Some(Entry::Record(record)) = log.get(index).as_deref()
+                && group::own_entry(index, record).is_some()
             {
-                self.note_entry(log.lineage(), index.number(), say.id);
+                self.note_entry(log.lineage(), index.number(), record.id);
             }
         }
     }
@@ -227,10 +227,10 @@ impl Services {
     ///
     /// It is not.
     pub fn check_state(&self, lineage: &Lineage<PeerId>, index: u64, state: u64) -> Verdict {
-        let (at, regime, folded) = self.last_fold.get();
-        let (at, folded) = if at <= index && lineage.at(at) == regime { (at, folded) } else { (0, 0) };
+        let (at, history_id, folded) = self.last_fold.get();
+        let (at, folded) = if at <= index && lineage.at(at) == history_id { (at, folded) } else { (0, 0) };
         let entries = self.entries.range((at + 1, None)..(index + 1, None));
-        let entries = entries.filter(|((at, regime), _)| lineage.at(*at) == *regime);
+        let entries = entries.filter(|((at, history_id), _)| lineage.at(*at) == *history_id);
         let folded = entries.fold(folded, |state, ((at, _), id)| fold(state, *at, *id));
         self.last_fold.set((index, lineage.at(index), folded));
         if folded != state {

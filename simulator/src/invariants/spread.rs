@@ -219,7 +219,7 @@ impl Spread {
 
     /// A process went on from a snapshot, or began its log anew: what is in there and was not shown is not shown any
     /// more.
-    pub fn note_leapt(&mut self, run: u32) {
+    pub fn note_snapshot_install(&mut self, run: u32) {
         for line in &mut self.lines {
             line.hearers &= !bit(run);
         }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
-use history::{Applied, Regime};
+use history::{Applied, HistoryId};
 use overlay::PeerId;
 
 use super::Verdict;
@@ -12,9 +12,9 @@ use super::Verdict;
 #[derive(Debug, Default)]
 pub struct Tables {
     /// The content of the log up to a place, as the first process had it that was there.
-    folds: BTreeMap<(Regime<PeerId>, u64), u64>,
+    folds: BTreeMap<(HistoryId<PeerId>, u64), u64>,
     /// The history and the place up to which the log of each process was checked.
-    at: BTreeMap<u32, (Regime<PeerId>, u64)>,
+    at: BTreeMap<u32, (HistoryId<PeerId>, u64)>,
 }
 
 impl Tables {
@@ -23,7 +23,7 @@ impl Tables {
     /// # Errors
     ///
     /// Another has another, of the same log.
-    pub fn note(&mut self, run: u32, at: (Regime<PeerId>, u64), table: &Applied) -> Verdict {
+    pub fn note(&mut self, run: u32, at: (HistoryId<PeerId>, u64), table: &Applied) -> Verdict {
         if self.at.insert(run, at) == Some(at) {
             return Ok(());
         }
@@ -46,15 +46,15 @@ impl Tables {
 
 #[cfg(test)]
 mod tests {
-    use history::Say;
+    use history::LogRecord;
 
-    use super::super::forged::{line, regime};
+    use super::super::forged::{history_id, line};
     use super::*;
 
     fn table(lines: u64) -> Applied {
         let mut table = Applied::default();
         for number in 0..lines {
-            let say = Say {
+            let record = LogRecord {
                 id: line(number),
                 lamport: 1,
                 after: None,
@@ -62,7 +62,7 @@ mod tests {
                 body: bytes::Bytes::new(),
                 author: None,
             };
-            table.apply(&say, number + 1);
+            table.apply(&record, number + 1);
         }
         table
     }
@@ -70,9 +70,9 @@ mod tests {
     #[test]
     fn two_that_have_different_tables_of_one_log_are_seen() {
         let mut tables = Tables::default();
-        tables.note(1, (regime(1), 4), &table(3)).unwrap();
-        tables.note(2, (regime(1), 4), &table(3)).unwrap();
-        tables.note(3, (regime(2), 4), &table(1)).unwrap();
-        assert!(tables.note(3, (regime(1), 4), &table(2)).is_err());
+        tables.note(1, (history_id(1), 4), &table(3)).unwrap();
+        tables.note(2, (history_id(1), 4), &table(3)).unwrap();
+        tables.note(3, (history_id(2), 4), &table(1)).unwrap();
+        assert!(tables.note(3, (history_id(1), 4), &table(2)).is_err());
     }
 }

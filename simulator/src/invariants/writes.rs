@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use group::Group;
-use history::{Applied, Entry, Index, Log, MessageId, Pool, Regime};
+use history::{Applied, Entry, HistoryId, Index, Log, MessageId, Pool};
 use overlay::PeerId;
 
 use super::Verdict;
@@ -15,10 +15,10 @@ use super::Verdict;
 #[derive(Debug, Default)]
 pub struct Writes {
     /// The history of each write's author at the time, or several if it was just changing over.
-    origins: BTreeMap<MessageId, BTreeSet<Regime<PeerId>>>,
+    origins: BTreeMap<MessageId, BTreeSet<HistoryId<PeerId>>>,
     /// The history that confirmed each write, other than by inheritance.
-    confirmed: BTreeMap<MessageId, Regime<PeerId>>,
-    inheritances: BTreeMap<Regime<PeerId>, Inheritance>,
+    confirmed: BTreeMap<MessageId, HistoryId<PeerId>>,
+    inheritances: BTreeMap<HistoryId<PeerId>, Inheritance>,
     cursors: BTreeMap<u32, Cursor>,
 }
 
@@ -32,7 +32,7 @@ struct Inheritance {
 /// How far a process has been examined.
 #[derive(Clone, Copy, Debug, Default)]
 struct Cursor {
-    history: Option<Regime<PeerId>>,
+    history: Option<HistoryId<PeerId>>,
     decided: u64,
     /// The number of its next own line.
     said: u64,
@@ -48,7 +48,7 @@ impl Writes {
     /// It has confirmed a write of another history.
     pub fn look(&mut self, run: u32, group: &Group) -> Verdict {
         let log = group.history().log();
-        let Some(history) = log.regime().filter(|_| log.fixed_voters().is_some()) else {
+        let Some(history) = log.history_id().filter(|_| log.fixed_voters().is_some()) else {
             self.cursors.entry(run).or_insert(Cursor { is_arriving: true, ..Cursor::default() });
             return Ok(());
         };
@@ -60,11 +60,11 @@ impl Writes {
         self.cursors.insert(run, Cursor { history: Some(history), decided: log.decided(), said, is_arriving });
         let examined = if before.history == Some(history) { before.decided } else { 0 };
         for index in (log.first_in_memory().max(examined + 1)..=log.decided()).filter_map(Index::new) {
-            if let Some(Entry::Line(say)) = log.get(index).as_deref()
-                && !group::extension::is_chat(&say.body)
+            if let Some(Entry::Record(record)) = log.get(index).as_deref()
+                && !group::layer::is_chat(&record.body)
                 && let Some(history) = log.lineage().at(index.number())
             {
-                self.note_confirmed(say.id, history)?;
+                self.note_confirmed(record.id, history)?;
             }
         }
         Ok(())
@@ -74,8 +74,8 @@ impl Writes {
     fn note_made(&mut self, before: Cursor, log: &Log<PeerId>, pool: &Pool<PeerId>) -> u64 {
         let session = pool.session();
         let mut id = MessageId { session, number: before.said.max(log.applied().next(session)) };
-        while pool.line(id).is_some() {
-            let histories = [before.history, log.regime(), log.accepted_regime()];
+        while pool.record(id).is_some() {
+            let histories = [before.history, log.history_id(), log.accepted_history()];
             if !before.is_arriving {
                 self.origins.insert(id, histories.into_iter().flatten().collect());
             }
@@ -84,7 +84,7 @@ impl Writes {
         id.number
     }
 
-    fn note_confirmed(&mut self, id: MessageId, history: Regime<PeerId>) -> Verdict {
+    fn note_confirmed(&mut self, id: MessageId, history: HistoryId<PeerId>) -> Verdict {
         if self.inheritances.get(&history).is_some_and(|inheritance| inheritance.has(id)) {
             return Ok(());
         }
@@ -103,7 +103,7 @@ impl Writes {
 
 impl Inheritance {
     fn of(log: &Log<PeerId>) -> Self {
-        let undecided = log.undecided_lines().flat_map(|batch| batch.lines()).map(|say| say.id).collect();
+        let undecided = log.undecided_records().flat_map(|batch| batch.records()).map(|record| record.id).collect();
         Self { decided: log.applied().clone(), undecided }
     }
 
@@ -114,15 +114,15 @@ impl Inheritance {
 
 #[cfg(test)]
 mod tests {
-    use super::super::forged::{line, regime};
+    use super::super::forged::{history_id, line};
     use super::*;
 
     #[test]
     fn a_confirmed_or_pending_write_that_another_history_confirms_is_noticed() {
         let mut writes = Writes::default();
-        writes.note_confirmed(line(0), regime(1)).unwrap();
-        writes.origins.insert(line(1), [regime(1)].into());
-        assert!(writes.note_confirmed(line(0), regime(2)).is_err());
-        assert!(writes.note_confirmed(line(1), regime(2)).is_err());
+        writes.note_confirmed(line(0), history_id(1)).unwrap();
+        writes.origins.insert(line(1), [history_id(1)].into());
+        assert!(writes.note_confirmed(line(0), history_id(2)).is_err());
+        assert!(writes.note_confirmed(line(1), history_id(2)).is_err());
     }
 }

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use chat::FileId;
 use group::Done;
 use group::service::RunState;
-use history::{Ballot, DisplacedRead, Entries, Read, Say};
+use history::{Ballot, DisplacedRead, Entries, LogRecord, Read};
 use member::state::{Outcome, Task};
 use member::work::CheckRun;
 use overlay::{Class, Connection, DialFailure, DialId, Incarnation, PeerId};
@@ -61,7 +61,7 @@ pub(crate) enum Input {
     /// The presence files, as they were a moment ago.
     Presence(Vec<member::healing::Found>),
     /// The timeout of each link.
-    Patience(BTreeMap<PeerId, Duration>),
+    AdaptiveTimeout(BTreeMap<PeerId, Duration>),
     /// Every write up to this ticket is durable.
     Written(u64),
     /// The result of a log read.
@@ -69,7 +69,7 @@ pub(crate) enum Input {
     /// The same if the log begins later, at this snapshot.
     Trimmed(Read<PeerId>, Box<history::Snapshot<PeerId>>),
     /// A page of the messages that a rollback cut from the log.
-    Displaced(DisplacedRead, Vec<Say>),
+    Displaced(DisplacedRead, Vec<LogRecord>),
     Log(member::board::StoredLog),
     /// A page of old messages that the disk has read for a peer.
     Archive(PeerId, Option<Box<chat::ArchivePage>>),

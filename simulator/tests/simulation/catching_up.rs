@@ -197,7 +197,11 @@ fn a_member_without_a_disk_gets_from_a_disk_what_the_leader_has_forgotten() {
         world.rules(Rule::around(hosts[1], secs(0)..secs(5), &Verdict::Lose(1.0)));
         write(&mut world, hosts[0], 300, 10);
         must_end_well(&mut world);
-        assert_eq!(world.group(hosts[1]).map(|group| group.history().log().leaps()), Some(0), "seed {seed}");
+        assert_eq!(
+            world.group(hosts[1]).map(|group| group.history().log().snapshot_installs()),
+            Some(0),
+            "seed {seed}"
+        );
     }
 }
 
@@ -245,8 +249,8 @@ fn the_losers_messages_return_soon_after_a_merge_although_the_chat_goes_on() {
     write(&mut world, winner, 1_100, 2_000);
     write(&mut world, loser, 50, 100);
     join(&mut world, &[winner, loser]);
-    let regime = |world: &World, host| world.group(host).expect("it runs").history().log().regime();
-    let has_switched = |world: &World| regime(world, loser) == regime(world, winner);
+    let history_id = |world: &World, host| world.group(host).expect("it runs").history().log().history_id();
+    let has_switched = |world: &World| history_id(world, loser) == history_id(world, winner);
     world.run_until(secs(10), Duration::from_millis(1), has_switched).expect("the loser switches");
     world.thin(loser, 8 * MBIT);
     for _ in 0..80 {

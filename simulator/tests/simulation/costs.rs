@@ -158,7 +158,7 @@ fn a_follower_that_is_late_in_a_flood_waits_for_the_leader_and_skips_nothing() {
     let mut world = on_a_fast_network(1);
     world.set_memory(Memory { entries: 8, snapshot: 8 });
     let (mut world, hosts) = five(world);
-    let installs = |world: &World| world.group(hosts[4]).unwrap().history().log().leaps();
+    let installs = |world: &World| world.group(hosts[4]).unwrap().history().log().snapshot_installs();
     let (before, delay) = (installs(&world), Verdict::Delay(MS * 200..MS * 201));
     world.rule(Rule::new(Who::One(hosts[0]), Who::One(hosts[4]), Duration::ZERO..RECOVERY, delay));
     stream(&mut world, hosts[0], 3_000);

@@ -139,7 +139,7 @@ fn an_emptied_sole_voter_joins_its_spare_whenever_it_starts() {
         world.run(SECOND * (20 + u32::try_from(seed).unwrap()));
         world.serve(voters[0], Identity::Lost, 0);
         must(&mut world, "it is ready", |world| world.is_ready(voters[0]));
-        assert_eq!(world.group(voters[0]).unwrap().charter(), world.group(spare).unwrap().charter());
+        assert_eq!(world.group(voters[0]).unwrap().initial_config(), world.group(spare).unwrap().initial_config());
     }
 }
 
@@ -149,7 +149,7 @@ fn a_sole_founder_says_that_it_listens_and_then_founds() {
     world.serve(voters[0], Identity::Kept, 0);
     world.run(SECOND * 8);
     assert_eq!(world.group(voters[0]).unwrap().obstacle(), Some(Obstacle::Listening));
-    let took = must(&mut world, "it founds", |world| world.group(voters[0]).unwrap().charter().is_some());
+    let took = must(&mut world, "it founds", |world| world.group(voters[0]).unwrap().initial_config().is_some());
     assert!(took < SECOND * 2, "{took:?}");
     must(&mut world, "it works", |world| world.worker().is_some());
 }

@@ -159,7 +159,9 @@ fn play(seed: u64) -> [u64; 5] {
 pub(crate) fn take_over(world: &mut World, hosts: &[HostId]) {
     let has_forked = |world: &World| {
         let settled = hosts.iter().filter(|host| world.has_idle_disk(**host));
-        settled.filter_map(|host| world.group(*host)?.history().log().regime()).any(|regime| regime.number > 0)
+        settled
+            .filter_map(|host| world.group(*host)?.history().log().history_id())
+            .any(|history_id| history_id.number > 0)
     };
     for _ in 0..RECOVERY.as_secs() / 3 {
         _ = hosts.iter().any(|host| world.takeover(*host));
@@ -272,7 +274,7 @@ fn a_founder_that_restarts_empty_during_a_partition_trips_single_foundation() {
 
 #[test]
 fn voters_that_shrink_trip_fixed_quorum() {
-    trips("fixed quorum", Mutation::ForgottenCharter, |world, hosts| {
+    trips("fixed quorum", Mutation::ForgottenInitialConfig, |world, hosts| {
         restart_all(world, hosts);
         world.leave(hosts[2]);
         world.run(SECOND * 20);

@@ -24,7 +24,7 @@ fn a_sole_survivor_that_has_just_fetched_the_state_keeps_it_in_a_takeover() {
         write(&mut world, lost[0], 100);
         world.serve(survivor, Identity::Kept, 0);
         world.delay_tasks(survivor, SECOND * 2);
-        let has_installed = |world: &World| world.group(survivor).unwrap().history().log().leaps() > 0;
+        let has_installed = |world: &World| world.group(survivor).unwrap().history().log().snapshot_installs() > 0;
         world.run_until(RECOVERY, STEP, |world| has_installed(world) && world.has_idle_disk(survivor)).unwrap();
         let transfers = world.invariants().services.transfers;
         world.hang_disk(survivor, SECOND * 10);
@@ -63,7 +63,9 @@ fn a_member_whose_history_loses_has_no_vote_until_it_has_rebuilt_its_state() {
         take_over(&mut world, &[survivor, lost]);
         world.heal();
         let log = |world: &World| world.group(late).unwrap().history().log().clone();
-        world.run_until(RECOVERY, STEP, |world| log(world).regime().is_some_and(|history| history.number > 0)).unwrap();
+        world
+            .run_until(RECOVERY, STEP, |world| log(world).history_id().is_some_and(|history| history.number > 0))
+            .unwrap();
         if log(&world).disk_state().has_history {
             world.fail("it offers its vote while its state is that of the lost history");
         }

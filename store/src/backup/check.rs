@@ -121,8 +121,8 @@ fn check_header(path: &Path) -> Result<(), Flaw> {
 fn check_tables(backup: &Connection) -> columns::Result<()> {
     let model = Connection::open_in_memory()?;
     schema::STEPS.iter().try_for_each(|step| model.execute_batch(step))?;
-    if schema::is_chartered(backup)? {
-        model.execute_batch(schema::CHARTERED.1)?;
+    if schema::has_initial_config(backup)? {
+        model.execute_batch(schema::CONFIGURED.1)?;
     } else if backup.table_exists(None, "charter")? {
         return Err(Unread::Damaged("its version does not fit its tables".into()));
     }

@@ -9,11 +9,11 @@ use chat::Chat;
 use chat::file::Attachment;
 use group::body::Body;
 use group::{Name, Timestamp};
-use history::Say;
+use history::LogRecord;
 use rusqlite::Connection;
 
 use super::{facts, label, voters};
-use crate::{archive, attachments, charter, columns, names, unsigned};
+use crate::{archive, attachments, columns, initial_config, names, unsigned};
 
 /// What a backup holds.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -56,7 +56,7 @@ impl Contents {
         voters.sort();
         let bounds = columns::log(backup)?.bounds;
         let pool = columns::pool(backup)?;
-        let pooled = pool.iter().filter(|say| Body::is_line(&say.body)).count();
+        let pooled = pool.iter().filter(|record| Body::is_line(&record.body)).count();
         let logged = backup.query_row("SELECT count(*) FROM entries WHERE session IS NOT NULL", [], unsigned::first)?;
         Ok(Self {
             taken_at: label::taken_at(backup)?,
@@ -64,7 +64,7 @@ impl Contents {
             confirmed: bounds.decided,
             messages: logged + pooled as u64,
             voters,
-            has_fixed_voters: charter::read(backup)?.is_some(),
+            has_fixed_voters: initial_config::read(backup)?.is_some(),
             has_state: backup.table_exists(None, "backup_state")?,
             hooks: chat.hooks().into_iter().map(|hook| hook.name).collect(),
             files: files(backup, bounds.last, &pool, &chat)?,
@@ -77,10 +77,10 @@ impl Contents {
 
 /// Returns each file that a message in the backup refers to, unless it is withdrawn. Messages outside the log count
 /// too, because the backup may have the last copy of their files.
-fn files(backup: &Connection, last: u64, pool: &[Say], chat: &Chat) -> columns::Result<Vec<Attachment>> {
+fn files(backup: &Connection, last: u64, pool: &[LogRecord], chat: &Chat) -> columns::Result<Vec<Attachment>> {
     let mut all = attachments::stranded(backup)?;
     all.extend(attachments::in_log(backup, 1..=last)?);
-    all.extend(pool.iter().filter_map(|say| attachments::decode(&say.body)));
+    all.extend(pool.iter().filter_map(|record| attachments::decode(&record.body)));
     let mut files = BTreeMap::new();
     for file in all {
         if !chat.is_withdrawn(file.id) {

@@ -31,7 +31,7 @@ pub(super) fn copy(directory: &Path, source: &Connection, target: &Connection) -
     }
     let mut facts = records::read(source)?;
     // Retractions must outlive a restore. Guests' tokens and private messages do not belong in a backup.
-    facts.retain(|record| [Record::MESSAGE, Record::LATER].contains(&&*record.kind));
+    facts.retain(|record| [Record::MESSAGE, Record::EXTENDED_FACT].contains(&&*record.kind));
     records::write(target, &facts)?;
     Ok(!has_set_facts_aside(directory))
 }

@@ -11,8 +11,8 @@
 
 use bytes::Bytes;
 use group::body::Body;
-use group::extension;
-use history::Say;
+use group::layer;
+use history::LogRecord;
 use rusqlite::{Connection, params};
 
 use crate::columns;
@@ -21,21 +21,21 @@ use crate::messages;
 /// Copies the chat that the entries in `target` lack. A pool on disk may still have messages that are confirmed.
 pub(super) fn copy(source: &Connection, target: &Connection) -> columns::Result<()> {
     let mut pool = Vec::new();
-    for say in columns::pool(source)? {
-        if !messages::is_in_log(target, say.id)? {
-            pool.push(say);
+    for record in columns::pool(source)? {
+        if !messages::is_in_log(target, record.id)? {
+            pool.push(record);
         }
     }
-    pool.sort_by_key(|say| say.id);
-    let is_chat = |say: &Say| extension::is_chat(&say.body);
+    pool.sort_by_key(|record| record.id);
+    let is_chat = |record: &LogRecord| layer::is_chat(&record.body);
     for session in pool.chunk_by(|one, next| one.id.session == next.id.session) {
         let Some(last) = session.iter().rposition(is_chat) else { continue };
-        for say in session.iter().filter(|say| is_chat(say)) {
-            columns::write_pool_line(target, say)?;
+        for record in session.iter().filter(|record| is_chat(record)) {
+            columns::write_pool_line(target, record)?;
         }
         // These are the writes from the first hole up to the session's last message.
-        for say in session[..=last].iter().skip_while(|say| is_chat(say)) {
-            displace(target, say.clone())?;
+        for record in session[..=last].iter().skip_while(|record| is_chat(record)) {
+            displace(target, record.clone())?;
         }
     }
     Ok(())
@@ -43,10 +43,10 @@ pub(super) fn copy(source: &Connection, target: &Connection) -> columns::Result<
 
 /// Adds a write to `displaced`: chat whole, and any other without its content. The text of a message also goes into
 /// `former`, where searches find it.
-fn displace(target: &Connection, mut say: Say) -> rusqlite::Result<()> {
-    let session = say.id.session.uuid().into_bytes();
-    let number = say.id.number.cast_signed();
-    let kind = match Body::read(&say) {
+fn displace(target: &Connection, mut record: LogRecord) -> rusqlite::Result<()> {
+    let session = record.id.session.uuid().into_bytes();
+    let number = record.id.number.cast_signed();
+    let kind = match Body::read(&record) {
         Some((author, Body::Line(line))) => {
             let sent_at = line.sent_at.as_millis().cast_signed();
             // It has never had an index.
@@ -57,13 +57,13 @@ fn displace(target: &Connection, mut say: Say) -> rusqlite::Result<()> {
             )?;
             "line"
         }
-        _ if extension::is_chat(&say.body) => "annotation",
+        _ if layer::is_chat(&record.body) => "annotation",
         _ => {
-            say.body = Bytes::new();
+            record.body = Bytes::new();
             "unknown"
         }
     };
-    let (line, sum) = columns::encode_line(&say)?;
-    let row = params![say.lamport.cast_signed(), session, number, kind, line, sum];
+    let (line, sum) = columns::encode_line(&record)?;
+    let row = params![record.lamport.cast_signed(), session, number, kind, line, sum];
     target.execute("INSERT OR IGNORE INTO displaced VALUES (?, ?, ?, ?, ?, ?)", row).map(drop)
 }

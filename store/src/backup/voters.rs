@@ -23,7 +23,7 @@ pub(super) struct Voters {
 
 /// Returns the voters of the last entry that names any, or else those of the latest snapshot.
 pub(super) fn latest(connection: &Connection) -> columns::Result<Voters> {
-    let snapshot = columns::snapshots(connection, columns::log(connection)?.regime)?.pop();
+    let snapshot = columns::snapshots(connection, columns::log(connection)?.history_id)?.pop();
     let folded = snapshot.as_ref().map_or(0, |snapshot| snapshot.index);
     let sql = format!("SELECT {ENTRY} FROM entries WHERE idx > ? AND kind = 'voters' ORDER BY idx DESC LIMIT 1");
     if let Some(row) = connection.prepare(&sql)?.query([Unsigned(folded)])?.next()? {

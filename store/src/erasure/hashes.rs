@@ -39,7 +39,7 @@ pub(crate) struct Hashes {
 impl Hashes {
     /// Returns the checkpoint at a decided index that is not before the start of the log.
     pub(super) fn checkpoint(&mut self, connection: &Connection, index: u64) -> columns::Result<Checkpoint> {
-        let Log { bounds, regime, .. } = columns::log(connection)?;
+        let Log { bounds, history_id, .. } = columns::log(connection)?;
         if self.of_log != (bounds.cuts, bounds.base) || self.known.len() >= MAX_CHECKPOINTS {
             *self = Self { of_log: (bounds.cuts, bounds.base), known: BTreeMap::new() };
         }
@@ -51,7 +51,7 @@ impl Hashes {
         let mut latest = connection.prepare_cached("SELECT coalesce(max(idx), 0) FROM snapshot WHERE idx <= ?")?;
         let snapshot_index = latest.query_row([Unsigned(index)], unsigned::first)?;
         if reached.index < snapshot_index
-            && let Some(snapshot) = columns::snapshots_at(connection, &snapshot_index.to_string(), regime)?.pop()
+            && let Some(snapshot) = columns::snapshots_at(connection, &snapshot_index.to_string(), history_id)?.pop()
         {
             reached = Checkpoint { index: snapshot.index, hash: snapshot.hash };
         }
@@ -74,8 +74,10 @@ pub(super) fn hash_along(
     // Entries that are set aside branch off the log at `fork`, so their chain runs through `entries` up to there.
     let last_shared = match (table, bounds.fork) {
         (Table::Entries, _) => end,
-        (Table::Aside, Some(fork)) if start.index <= fork => fork,
-        (Table::Aside, _) => return Err(Unread::Damaged("entries are set aside within the decided ones".into())),
+        (Table::DivergentSuffix, Some(fork)) if start.index <= fork => fork,
+        (Table::DivergentSuffix, _) => {
+            return Err(Unread::Damaged("entries are set aside within the decided ones".into()));
+        }
     };
     let mut reached = start;
     while reached.index < last_shared {

@@ -1,9 +1,9 @@
 //! Finds the rows that still have the text of a retracted message.
 //!
 //! One message can be in several places. It may be in the log, and still in `pool` from before it was confirmed. A
-//! change of leader may have moved it to `aside`, or a merge to `displaced` and `former`. Its *annotation*, the entry
-//! that its sender wrote just before it, may hold the name of its file. And if a client sent it twice, there is a
-//! *repeat*, which readers never saw but the disk has.
+//! change of leader may have moved it to `divergent_suffix`, or a merge to `displaced` and `former`. Its *annotation*,
+//! the entry that its sender wrote just before it, may hold the name of its file. And if a client sent it twice, there
+//! is a *repeat*, which readers never saw but the disk has.
 //!
 //! A [`Plan`] lists all these rows. Making one only reads, and does the slow hashing, so that the writer has little
 //! left to do.
@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use chat::Eraser;
-use history::{Entry, MessageId, Say};
+use history::{Entry, LogRecord, MessageId};
 use overlay::PeerId;
 use rusqlite::Connection;
 
@@ -37,7 +37,7 @@ pub(crate) struct Plan {
 /// A row with a message, or with its annotation.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Place {
-    /// A row of `entries` or `aside`.
+    /// A row of `entries` or `divergent_suffix`.
     Logged {
         id: MessageId,
         table: Table,
@@ -63,7 +63,7 @@ impl Plan {
         let mut plan = Self { eraser: Arc::new(eraser), places: Vec::new(), bounds };
         if plan.eraser.messages().next().is_some() {
             plan.add_entries(connection, hashes)?;
-            plan.add_aside(connection, hashes)?;
+            plan.add_divergent_suffix(connection, hashes)?;
             plan.add_displaced(connection)?;
             plan.add_pool(connection)?;
         }
@@ -110,11 +110,11 @@ impl Plan {
         Ok(())
     }
 
-    fn add_aside(&mut self, connection: &Connection, hashes: &mut Hashes) -> columns::Result<()> {
+    fn add_divergent_suffix(&mut self, connection: &Connection, hashes: &mut Hashes) -> columns::Result<()> {
         // The next leader may need these very entries, so they must stay as they are if their hashes are unknown.
         let Some(fork) = self.bounds.fork.filter(|fork| self.bounds.base <= *fork) else { return Ok(()) };
-        for index in fork + 1..=fork + self.bounds.aside {
-            self.add_entry(connection, Table::Aside, index, hashes)?;
+        for index in fork + 1..=fork + self.bounds.divergent_suffix {
+            self.add_entry(connection, Table::DivergentSuffix, index, hashes)?;
         }
         Ok(())
     }
@@ -133,7 +133,7 @@ impl Plan {
         }
         let mut start = None;
         if self.bounds.base < index {
-            let last_shared = if table == Table::Aside { self.bounds.fork.unwrap_or(0) } else { index - 1 };
+            let last_shared = if table == Table::DivergentSuffix { self.bounds.fork.unwrap_or(0) } else { index - 1 };
             let checkpoint = hashes.checkpoint(connection, last_shared.min(self.bounds.decided))?;
             // The writer leaves a row alone if it cannot hash the rest, and the same plan would then be made for ever.
             hash_along(connection, table, checkpoint, index - 1, self.bounds)?;
@@ -174,7 +174,7 @@ impl Plan {
         Ok(())
     }
 
-    fn must_erase(&self, line: &Say) -> bool {
+    fn must_erase(&self, line: &LogRecord) -> bool {
         line.erased(&*self.eraser, None).is_some()
     }
 }
@@ -188,7 +188,7 @@ fn find_repeats(connection: &Connection, eraser: &mut Eraser) -> columns::Result
     let mut statement = connection.prepare_cached(logged)?;
     let mut rows = statement.query([])?;
     while let Some(row) = rows.next()? {
-        if let Ok(Entry::<PeerId>::Line(line)) = decode_said(&row.get::<_, Vec<u8>>(0)?) {
+        if let Ok(Entry::<PeerId>::Record(line)) = decode_said(&row.get::<_, Vec<u8>>(0)?) {
             eraser.note_annotation(&line);
         }
     }

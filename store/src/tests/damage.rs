@@ -15,7 +15,7 @@ pub(super) fn filled(directory: &Path) -> PeerId {
     let ops = vec![
         Op::Promised(ballot(u64::from_be_bytes(*b"ballot 7"))),
         append(1, &texts),
-        Op::SetAside(38),
+        Op::KeepDivergentSuffix(38),
         append(39, &["the last"]),
         Op::Snapshot(snapshot(20)),
         Op::Decided(39),

@@ -4,10 +4,10 @@ use std::time::Instant;
 
 use chat::file::{Attachment, Manifest};
 use chat::{Annotation, Chat, MessageKey, Person, Record};
-use group::extension::annotation_body;
+use group::layer::annotation_body;
 use history::Entries;
 
-use super::writing::chartered;
+use super::writing::configured;
 use super::*;
 
 const SECRET: &str = "hunter2";
@@ -67,12 +67,13 @@ fn entries_that_are_undecided_set_aside_or_displaced_are_erased_too() {
         entries: numbers.iter().map(|number| said(*number, &secret)).collect(),
     };
     write(&opened, lines(0, 1, &["ordinary", &secret]));
-    write(&opened, batch(1, vec![Op::Truncate(1), after(1, &[3, 4]), Op::SetAside(2), after(2, &[5])]));
+    write(&opened, batch(1, vec![Op::Truncate(1), after(1, &[3, 4]), Op::KeepDivergentSuffix(2), after(2, &[5])]));
     wait(opened.store.close());
 
     let hashes_of = |durable: &history::Durable<PeerId>| {
-        let (log, aside) = (Vec::from_iter(durable.entries.iter()), Vec::from_iter(durable.aside.iter()));
-        (hashes(&log), hashes(&[&log[..2], &aside].concat()))
+        let (log, divergent_suffix) =
+            (Vec::from_iter(durable.entries.iter()), Vec::from_iter(durable.divergent_suffix.iter()));
+        (hashes(&log), hashes(&[&log[..2], &divergent_suffix].concat()))
     };
     let opened = Store::open(directory.path()).unwrap();
     erase(&opened, &retracting(&[2, 3, 4, 5]), || ());
@@ -89,7 +90,7 @@ fn entries_that_are_undecided_set_aside_or_displaced_are_erased_too() {
 fn an_unconfirmed_message_is_erased_and_keeps_its_stamp() {
     let directory = tempfile::tempdir().unwrap();
     let opened = Store::open(directory.path()).unwrap();
-    let Entry::Line(line) = &*said(1, &long_secret()) else { unreachable!() };
+    let Entry::Record(line) = &*said(1, &long_secret()) else { unreachable!() };
     write(&opened, Batch { pool_add: vec![line.clone(), waiting(2)], ..Batch::default() });
     erase(&opened, &retracting(&[1]), || ());
     until_clean(directory.path());
@@ -97,7 +98,7 @@ fn an_unconfirmed_message_is_erased_and_keeps_its_stamp() {
 
     let pool = Store::open(directory.path()).unwrap().found.pool;
     assert!(history::is_tombstone(&pool[0].body));
-    assert_eq!(pool, [Say { body: pool[0].body.clone(), ..line.clone() }, waiting(2)]);
+    assert_eq!(pool, [LogRecord { body: pool[0].body.clone(), ..line.clone() }, waiting(2)]);
 }
 
 #[test]
@@ -109,7 +110,7 @@ fn a_repeat_that_only_its_key_shows_is_erased_and_so_is_the_name_of_its_file() {
     annotation.file = Some(Attachment::new(&Manifest::default(), format!("{SECRET}.txt").into(), b""));
     let annotating = |number| {
         let body = annotation_body(Annotation::TAG, &annotation.encode());
-        Arc::new(Entry::Line(Say { body, heads: Vec::new(), ..waiting(number) }))
+        Arc::new(Entry::Record(LogRecord { body, heads: Vec::new(), ..waiting(number) }))
     };
     let log = vec![annotating(1), said(2, SECRET), annotating(3), said(4, SECRET), said(5, "ordinary")];
     write(&opened, batch(0, vec![Op::Append { after: 0, entries: log.clone().into() }, Op::Decided(5)]));
@@ -143,7 +144,7 @@ fn what_an_earlier_release_left_in_free_pages_is_gone_after_the_next_start() {
 #[test]
 fn a_backup_at_level_4_lacks_a_text_that_its_store_has_not_erased_yet() {
     let directory = tempfile::tempdir().unwrap();
-    let opened = chartered(directory.path());
+    let opened = configured(directory.path());
     let retraction = Record::put(Record::MESSAGE, &(0_u32, message_id(2), None::<()>), &());
     drop(opened.store.save_records(vec![retraction]));
     write(&opened, lines(2, 2, &[&long_secret(), "ordinary"]));
@@ -175,7 +176,7 @@ fn with_secrets(directory: &Path, secrets: &[u64]) -> Opened {
     let opened = Store::open(directory).unwrap();
     for place in 1..=200 {
         let text = if secrets.contains(&place) { long_secret() } else { format!("ordinary {place}") };
-        let Entry::Line(line) = &*said(place, &text) else { unreachable!() };
+        let Entry::Record(line) = &*said(place, &text) else { unreachable!() };
         write(&opened, Batch { pool_add: vec![line.clone()], ..Batch::default() });
         write(&opened, Batch { pool_remove: vec![line.id], ..lines(0, place, &[&text]) });
     }

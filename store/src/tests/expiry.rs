@@ -13,7 +13,7 @@ fn expired_messages_leave_all_files_of_a_store_that_stays_open() {
     let upkeep = opened.store.upkeep();
     drop(upkeep.note_limit());
     let text = format!("{SECRET} ").repeat(40);
-    let pool_add = (1..=400).map(|number| Say { body: text.clone().into(), ..waiting(number) }).collect();
+    let pool_add = (1..=400).map(|number| LogRecord { body: text.clone().into(), ..waiting(number) }).collect();
     write(&opened, Batch { pool_add, ..batch(1, Vec::new()) });
     let pool_remove = (1..=400).map(message_id).collect();
     write(&opened, Batch { pool_remove, ..lines(2, 1, &[text.as_str(); 400]) });

@@ -14,7 +14,7 @@ use super::*;
 #[derive(Clone, Debug, Default, PartialEq)]
 struct Model {
     durable: Durable<PeerId>,
-    pool: BTreeMap<MessageId, Say>,
+    pool: BTreeMap<MessageId, LogRecord>,
     roster: Option<Bytes>,
 }
 
@@ -27,8 +27,8 @@ enum Change {
     Append(Vec<Option<String>>),
     /// The number of entries to remove from the end. [`Change::Begin`] removes all.
     Truncate(u64),
-    SetAside(u64),
-    DropAside,
+    KeepDivergentSuffix(u64),
+    DropDivergentSuffix,
     Decided(u64),
     Snapshot(u64),
     /// The distance to the snapshot, and the number of decided entries that its history lacks.
@@ -60,8 +60,8 @@ fn change() -> impl Strategy<Value = Change> {
         1 => (0..9u64).prop_map(Change::Left),
         8 => prop::collection::vec(line, 0..6).prop_map(Change::Append),
         2 => (0..6u64).prop_map(Change::Truncate),
-        2 => (0..6u64).prop_map(Change::SetAside),
-        1 => Just(Change::DropAside),
+        2 => (0..6u64).prop_map(Change::KeepDivergentSuffix),
+        1 => Just(Change::DropDivergentSuffix),
         4 => (0..6u64).prop_map(Change::Decided),
         2 => (0..6u64).prop_map(Change::Snapshot),
         1 => (1..50u64, 0..4u64).prop_map(|(by, lost)| Change::Restart(by, lost)),
@@ -90,7 +90,7 @@ fn op(change: &Change, durable: &Durable<PeerId>) -> Option<Op<PeerId>> {
     Some(match change {
         Change::Promised(round) => Op::Promised(ballot(*round)),
         Change::Accepted(round) => Op::Accepted(round.map(ballot)),
-        Change::Left(round) => Op::Left(ballot(*round)),
+        Change::Left(round) => Op::Abandon(ballot(*round)),
         Change::Append(lines) => {
             let entry = |(place, line): (u64, &Option<String>)| match line {
                 Some(text) => said(place, text),
@@ -101,11 +101,11 @@ fn op(change: &Change, durable: &Durable<PeerId>) -> Option<Op<PeerId>> {
         // If a log begins after a snapshot, that snapshot stays unless the whole log goes.
         Change::Truncate(by) => Op::Truncate(back(by)),
         // The log never sets decided entries aside.
-        Change::SetAside(by) => {
+        Change::KeepDivergentSuffix(by) => {
             let folded = durable.snapshot.as_ref().map_or(0, |snapshot| snapshot.index);
-            Op::SetAside(back(by).max(durable.decided).max(folded))
+            Op::KeepDivergentSuffix(back(by).max(durable.decided).max(folded))
         }
-        Change::DropAside => Op::DropAside,
+        Change::DropDivergentSuffix => Op::DropDivergentSuffix,
         Change::Decided(by) => Op::Decided(back(by)),
         Change::Snapshot(by) => Op::Snapshot(snapshot(Some(back(by)).filter(|place| *place > 0)?)),
         Change::Restart(by, lost) => restart(len + by, durable.decided.saturating_sub(*lost)),
@@ -133,7 +133,7 @@ impl Model {
 
     fn apply(&mut self, batch: &Batch) {
         self.durable.apply(&Write { ticket: batch.ticket, ops: batch.ops.clone() });
-        self.pool.extend(batch.pool_add.iter().map(|say| (say.id, say.clone())));
+        self.pool.extend(batch.pool_add.iter().map(|record| (record.id, record.clone())));
         self.pool.retain(|id, _| !batch.pool_remove.contains(id));
         self.roster = batch.roster.clone().or(self.roster.take());
     }
@@ -150,7 +150,7 @@ impl Model {
             durable.decided = durable.decided.max(latest.index);
             durable.start = Some(latest);
         }
-        let pool: Vec<Say> = self.pool.values().cloned().collect();
+        let pool: Vec<LogRecord> = self.pool.values().cloned().collect();
         durable == found.durable
             && self.durable.base == found.first
             && pool == found.pool

@@ -39,15 +39,15 @@ fn everything_that_was_kept_is_found() {
     let directory = tempfile::tempdir().unwrap();
     let opened = Store::open(directory.path()).unwrap();
     let address = "localhost:8000".parse().unwrap();
-    let kept = Say { body: Bytes::from_static(b"\0line"), ..waiting(u64::MAX) };
+    let kept = LogRecord { body: Bytes::from_static(b"\0line"), ..waiting(u64::MAX) };
     let write_of_log = Write {
         ticket: 1,
         ops: vec![
             Op::Promised(ballot(7)),
             Op::Accepted(Some(ballot(6))),
-            Op::Left(ballot(5)),
+            Op::Abandon(ballot(5)),
             append(1, &["a", "b", "c"]),
-            Op::SetAside(2),
+            Op::KeepDivergentSuffix(2),
             append(3, &["d"]),
             Op::Decided(2),
         ],
@@ -123,7 +123,7 @@ fn the_identity_is_for_its_owner_alone() {
 #[test]
 fn without_its_own_identity_a_history_is_moved_aside_and_the_next_start_is_a_new_peer() {
     let other = format!("{}\n", *Identity::random().to_text());
-    for (content, says) in
+    for (content, records) in
         [(None, "cannot be read"), (Some("folkidentity1abc"), "has no key"), (Some(&*other), "is of peer")]
     {
         let directory = tempfile::tempdir().unwrap();
@@ -134,7 +134,7 @@ fn without_its_own_identity_a_history_is_moved_aside_and_the_next_start_is_a_new
         fs::remove_file(&path).unwrap();
         content.into_iter().for_each(|content| fs::write(&path, content).unwrap());
         let error = Store::open(directory.path()).unwrap_err();
-        assert!(matches!(&error.why, Unusable::Damaged { what, .. } if what.contains(says)), "{error}");
+        assert!(matches!(&error.why, Unusable::Damaged { what, .. } if what.contains(records)), "{error}");
         assert_ne!(Store::open(directory.path()).unwrap().found.identity.id(), id);
     }
 }
@@ -231,10 +231,10 @@ fn a_store_of_each_earlier_version_is_opened() {
         assert_eq!((opened.found.durable.len(), opened.found.durable.decided), (2, 1));
         let durable = &opened.found.durable;
         assert_eq!(
-            (durable.promised, durable.fork, &durable.aside),
+            (durable.promised, durable.fork, &durable.divergent_suffix),
             (Some(ballot(7)), Some(2), &vec![said(3, "aside")].into())
         );
-        assert_eq!(durable.left, (version >= 3).then(|| ballot(5)));
+        assert_eq!(durable.abandoned, (version >= 3).then(|| ballot(5)));
         let mut start = snapshot(1);
         if version < 2 {
             start.state = Bytes::new();

@@ -70,15 +70,15 @@ fn a_line_comes_back_with_its_author() {
     let (author, name) = (Author::new(peer().uuid(), 5), "ann".parse().unwrap());
     let line = Line { name, sent_at: Timestamp::from_millis(7), text: "Hi".into() };
     let (id, body) = (MessageId { session: author.session(), number: 0 }, overlay::encode(&Body::Line(line)).unwrap());
-    let say = Say { id, lamport: 8, after: None, heads: Vec::new(), body: body.into(), author: Some(author) };
-    let entry = Arc::new(Entry::Line(say.clone()));
+    let record = LogRecord { id, lamport: 8, after: None, heads: Vec::new(), body: body.into(), author: Some(author) };
+    let entry = Arc::new(Entry::Record(record.clone()));
     let op = Op::Append { after: 0, entries: vec![entry.clone()].into() };
-    write(&opened, Batch { pool_add: vec![say.clone()], ..batch(1, vec![op]) });
+    write(&opened, Batch { pool_add: vec![record.clone()], ..batch(1, vec![op]) });
     assert_eq!(entries(&opened.store, 0), [entry]);
     let message = wait(opened.store.lines(None, 9)).unwrap().lines.remove(0).message;
     assert_eq!((message.from_id, message.text.as_str()), (peer(), "Hi"));
     wait(opened.store.close());
-    assert_eq!(Store::open(directory.path()).unwrap().found.pool, [say]);
+    assert_eq!(Store::open(directory.path()).unwrap().found.pool, [record]);
 }
 
 #[test]

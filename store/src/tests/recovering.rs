@@ -9,7 +9,7 @@ fn messages_that_an_earlier_version_stranded_are_counted_and_found() {
     let directory = tempfile::tempdir().unwrap();
     let opened = Store::open(directory.path()).unwrap();
     write(&opened, lines(1, 1, &["kept", "lost needle", "lost"]));
-    write(&opened, batch(2, vec![Op::DropAside, Op::Truncate(1)]));
+    write(&opened, batch(2, vec![Op::DropDivergentSuffix, Op::Truncate(1)]));
     wait(opened.store.close());
     Connection::open(directory.path().join("history.db")).unwrap().execute("DROP TABLE displaced", []).unwrap();
     let store = Store::open(directory.path()).unwrap().store;

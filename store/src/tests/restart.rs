@@ -56,8 +56,8 @@ impl Alone {
     }
 
     fn say(&mut self, number: u64) {
-        let Entry::Line(say) = &*said(number, &format!("line {number}")) else { panic!("not a line") };
-        assert!(self.log.propose(say.clone().into()), "line {number}");
+        let Entry::Record(record) = &*said(number, &format!("line {number}")) else { panic!("not a line") };
+        assert!(self.log.propose(record.clone().into()), "line {number}");
         self.settle();
     }
 }
@@ -76,7 +76,7 @@ fn a_restored_log_is_the_one_that_was_written_and_goes_on() {
         let decided = before.decided();
         let all = entries(&opened.store, 0);
         assert_eq!(
-            (all.len() as u64, all.iter().filter(|entry| matches!(***entry, Entry::Line(_))).count()),
+            (all.len() as u64, all.iter().filter(|entry| matches!(***entry, Entry::Record(_))).count()),
             (decided, 17 * round)
         );
         wait(opened.store.close());

@@ -70,7 +70,7 @@ fn what_is_set_aside_is_not_found() {
     let directory = tempfile::tempdir().unwrap();
     let opened = Store::open(directory.path()).unwrap();
     write(&opened, batch(1, vec![append(1, &["red one", "red two", "red three"]), Op::Decided(1)]));
-    let ops = vec![Op::SetAside(1), append(2, &["blue two"]), Op::Decided(2)];
+    let ops = vec![Op::KeepDivergentSuffix(1), append(2, &["blue two"]), Op::Decided(2)];
     write(&opened, batch(2, ops));
     assert_eq!(found(&opened.store, "red"), ["red one"]);
     assert_eq!(found(&opened.store, "two"), ["blue two"]);

@@ -3,7 +3,7 @@
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
-use group::service::{Charter, Level, UpgradeRecord};
+use group::service::{InitialConfig, Level, UpgradeRecord};
 use history::Entries;
 use rusqlite::Connection;
 
@@ -40,7 +40,19 @@ fn what_was_confirmed_and_leaves_the_log_stays_to_be_read_unless_it_has_a_place_
     let directory = tempfile::tempdir().unwrap();
     let opened = Store::open(directory.path()).unwrap();
     write(&opened, batch(1, vec![append(1, &["a", "b", "c", "undecided"]), Op::Decided(3)]));
-    write(&opened, batch(2, vec![Op::DropAside, Op::Truncate(1), Op::SetAside(1), append(2, &["B"]), Op::Decided(2)]));
+    write(
+        &opened,
+        batch(
+            2,
+            vec![
+                Op::DropDivergentSuffix,
+                Op::Truncate(1),
+                Op::KeepDivergentSuffix(1),
+                append(2, &["B"]),
+                Op::Decided(2),
+            ],
+        ),
+    );
     write(&opened, batch(3, vec![restart(100, 0), append(101, &["z"]), Op::Decided(101)]));
     let read = Connection::open(directory.path().join("history.db")).unwrap();
     let former = || -> Vec<(u64, String)> {
@@ -53,7 +65,7 @@ fn what_was_confirmed_and_leaves_the_log_stays_to_be_read_unless_it_has_a_place_
     };
     let all = [(1, "a".to_owned()), (2, "B".into()), (3, "c".into())];
     assert_eq!(former(), all);
-    write(&opened, batch(4, vec![Op::DropAside, Op::Truncate(0), append(1, &["a"])]));
+    write(&opened, batch(4, vec![Op::DropDivergentSuffix, Op::Truncate(0), append(1, &["a"])]));
     assert_eq!(former()[0], all[1]);
 }
 
@@ -62,7 +74,10 @@ fn a_log_that_all_goes_begins_at_its_start_whatever_it_began_after() {
     let directory = tempfile::tempdir().unwrap();
     let opened = Store::open(directory.path()).unwrap();
     write(&opened, batch(1, vec![restart(100, 0), append(101, &["z"])]));
-    write(&opened, batch(2, vec![Op::DropAside, Op::Truncate(0), Op::SetAside(0), append(1, &["a"])]));
+    write(
+        &opened,
+        batch(2, vec![Op::DropDivergentSuffix, Op::Truncate(0), Op::KeepDivergentSuffix(0), append(1, &["a"])]),
+    );
     wait(opened.store.close());
     let found = Store::open(directory.path()).unwrap().found;
     assert_eq!((found.first, found.durable.entries, found.durable.start), (0, vec![said(1, "a")].into(), None));
@@ -215,18 +230,18 @@ fn what_was_handed_in_is_written_when_the_store_is_closed() {
     assert!(left.iter().all(|name| !name.to_str().unwrap().contains("damaged")), "{left:?}");
 }
 
-/// Writes a sealed charter, which goes with the next batch.
-fn save_charter(opened: &Opened, next: Batch) {
-    let charter: Charter = overlay::decode(&overlay::encode(&(vec![peer()], true)).unwrap()).unwrap();
-    let saved = opened.store.upkeep().save_charter(charter);
+/// Writes a sealed initial configuration, which goes with the next batch.
+fn save_initial_config(opened: &Opened, next: Batch) {
+    let initial_config: InitialConfig = overlay::decode(&overlay::encode(&(vec![peer()], true)).unwrap()).unwrap();
+    let saved = opened.store.upkeep().save_initial_config(initial_config);
     write(opened, next);
     wait(saved).unwrap();
 }
 
 /// Opens the store of a group with fixed voters, with one decided line.
-pub(super) fn chartered(directory: &Path) -> Opened {
+pub(super) fn configured(directory: &Path) -> Opened {
     let opened = Store::open(directory).unwrap();
-    save_charter(&opened, lines(1, 1, &["a"]));
+    save_initial_config(&opened, lines(1, 1, &["a"]));
     assert_eq!(schema_of(directory), 5);
     opened
 }
@@ -259,7 +274,7 @@ fn after_a_crash(directory: &Path) -> (i64, Level, u64) {
 fn the_level_note_raises_the_schema_whether_it_is_decided_or_not() {
     for decided in [1, 3] {
         let directory = tempfile::tempdir().unwrap();
-        let opened = chartered(directory.path());
+        let opened = configured(directory.path());
         let entries = vec![said(2, "b"), level_note()].into();
         write(&opened, batch(2, vec![Op::Append { after: 1, entries }, Op::Decided(decided)]));
         assert_eq!(after_a_crash(directory.path()), (6, Level::TWO, 3), "decided up to {decided}");
@@ -275,7 +290,7 @@ fn the_note_or_a_snapshot_of_level_3_raises_the_schema_further() {
         Op::Restart { snapshot: Box::new(Snapshot { state, ..*snapshot(2) }), kept: 0 },
     ] {
         let directory = tempfile::tempdir().unwrap();
-        let opened = chartered(directory.path());
+        let opened = configured(directory.path());
         write(&opened, batch(2, vec![op, append_level_note(2)]));
         assert_eq!(after_a_crash(directory.path()), (7, Level::THREE, 3));
     }
@@ -287,7 +302,7 @@ fn a_snapshot_that_covers_the_level_note_raises_the_schema() {
         [(Op::Snapshot(level_2_snapshot(1)), 1), (Op::Restart { snapshot: level_2_snapshot(100), kept: 0 }, 100)]
     {
         let directory = tempfile::tempdir().unwrap();
-        let opened = chartered(directory.path());
+        let opened = configured(directory.path());
         write(&opened, batch(2, vec![op]));
         assert_eq!(after_a_crash(directory.path()), (6, Level::TWO, length));
     }
@@ -296,7 +311,7 @@ fn a_snapshot_that_covers_the_level_note_raises_the_schema() {
 #[test]
 fn other_notes_and_snapshots_leave_the_schema_as_it_is() {
     let directory = tempfile::tempdir().unwrap();
-    let opened = chartered(directory.path());
+    let opened = configured(directory.path());
     let entries = [1, 2, 3, 5].map(|tag| Arc::new(Entry::Note { tag, body: Bytes::new() })).into_iter().collect();
     write(&opened, batch(2, vec![Op::Append { after: 1, entries }, Op::Decided(5), Op::Snapshot(snapshot(5))]));
     write(&opened, batch(3, vec![restart(100, 0)]));
@@ -308,7 +323,7 @@ fn the_schema_and_what_raises_it_are_written_together_or_not_at_all() {
     let large = "x".repeat(50_000);
     for (op, last) in [(append_level_note(1), 2), (Op::Restart { snapshot: level_2_snapshot(100), kept: 0 }, 100)] {
         let directory = tempfile::tempdir().unwrap();
-        let opened = chartered(directory.path());
+        let opened = configured(directory.path());
         // The disk has room for the first change, so the transaction fails after it.
         opened.store.max_pages.store(1, Ordering::SeqCst);
         opened.store.submit(batch(2, vec![op, append(last + 1, &[&large])])).unwrap();
@@ -323,18 +338,18 @@ fn the_schema_and_what_raises_it_are_written_together_or_not_at_all() {
 }
 
 #[test]
-fn the_schema_stays_raised_when_the_note_is_cut_off_or_the_charter_is_saved_again() {
+fn the_schema_stays_raised_when_the_note_is_cut_off_or_the_initial_config_is_saved_again() {
     let directory = tempfile::tempdir().unwrap();
-    let opened = chartered(directory.path());
+    let opened = configured(directory.path());
     write(&opened, batch(2, vec![append_level_note(1)]));
-    save_charter(&opened, batch(3, vec![Op::Truncate(1)]));
+    save_initial_config(&opened, batch(3, vec![Op::Truncate(1)]));
     assert_eq!(after_a_crash(directory.path()), (6, Level::TWO, 1));
 }
 
 #[test]
 fn a_backup_has_the_level_of_its_store() {
     let directory = tempfile::tempdir().unwrap();
-    let opened = chartered(directory.path());
+    let opened = configured(directory.path());
     let restore = || {
         let restored = tempfile::tempdir().unwrap();
         backup::write(directory.path(), &restored.path().join("history.db"), |_, _| ()).unwrap();
@@ -346,7 +361,7 @@ fn a_backup_has_the_level_of_its_store() {
 }
 
 #[test]
-fn level_4_without_a_charter_has_a_schema_of_its_own_which_a_backup_keeps() {
+fn level_4_without_a_initial_config_has_a_schema_of_its_own_which_a_backup_keeps() {
     let directory = tempfile::tempdir().unwrap();
     let opened = Store::open(directory.path()).unwrap();
     let mut ticket = 0;
@@ -363,6 +378,6 @@ fn level_4_without_a_charter_has_a_schema_of_its_own_which_a_backup_keeps() {
         backup::check(&path).unwrap();
         let store = Store::open(restored.path()).unwrap().store;
         assert_eq!((schema_of(restored.path()), &store.recovered().upgrade), (schema, &record));
-        assert!(store.charter().is_none());
+        assert!(store.initial_config().is_none());
     }
 }

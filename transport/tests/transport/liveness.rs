@@ -172,7 +172,7 @@ fn a_peer_that_stops_reading(echoes: bool) -> Unreachable {
     let reason = a.until_unreachable(id(2));
     let taken = begun.elapsed();
     // The echoes fall ever further behind, as on a link that gets slower.
-    let patience = if echoes { BRISK * overlay::MAX_PATIENCE } else { BRISK };
+    let patience = if echoes { BRISK * overlay::MAX_TIMEOUT_FACTOR } else { BRISK };
     assert!(taken < patience + HEARTBEAT + SLACK, "after {taken:?}");
     assert!(block_on(timeout(DEADLINE, a.mesh.uncongested())).is_some() && !a.mesh.is_congested());
     pinging.store(true, SeqCst);

@@ -21,7 +21,7 @@ use crate::harness::{self, Member, config, eventually, id, identity};
 
 const STRANGER: u128 = 0xbad;
 
-/// How long a member may need to join, whoever else is at the door.
+/// How long a member may need to join, whoever else is at the handshake filter.
 const JOIN_LIMIT: Duration = Duration::from_secs(1);
 
 fn secrets() -> Secrets {

@@ -37,7 +37,7 @@ pub(super) async fn is_usual_port_reserved(config: &Config, extras: &Extras) -> 
 pub(super) async fn arrive(config: &Config, extras: &Extras, mesh: &Mesh, saved: Option<&Saved>) -> Option<Arrival> {
     let directories = extras.runtime_directories.clone()?;
     // A group with fixed voters never takes over by itself, and its members have disks.
-    if saved.is_some_and(|saved| saved.charter.is_some()) {
+    if saved.is_some_and(|saved| saved.initial_config.is_some()) {
         return None;
     }
     let mut file =

@@ -82,12 +82,12 @@ pub(crate) async fn follow(
         // The member has ended, and the start gets the reason from the driver.
         let Ok(obstacle) = looked.await else { return pending().await };
         let is_count = matches!(obstacle, Some((_, Obstacle::Count { .. })));
-        let patience = if is_count { REPORT_COUNT_AFTER } else { REPORT_AFTER };
+        let longest_wait = if is_count { REPORT_COUNT_AFTER } else { REPORT_AFTER };
         // An obstacle is reported once, and only after it has stayed the same for a while.
         if obstacle != seen {
             seen = obstacle;
             seen_since = Instant::now();
-        } else if obstacle != reported && patience <= seen_since.elapsed() {
+        } else if obstacle != reported && longest_wait <= seen_since.elapsed() {
             if let Some((text, obstacle)) = &obstacle {
                 report(obstacle, text);
             }

@@ -104,7 +104,7 @@ async fn start_or_release(
     // An observer learns only from its group whether the voters are fixed.
     if (extras.is_roaming || extras.is_observer)
         && let Some(feature) = extras.feature_that_needs_voters()
-        && node.call(|cx| cx.member.group().charter().is_none()).await == Ok(true)
+        && node.call(|cx| cx.member.group().initial_config().is_none()).await == Ok(true)
     {
         node.leave().await;
         return Err(StartError::NeedsVoters(feature));
@@ -127,7 +127,7 @@ async fn start_holding(
     let (saved, blobs) = open(held, config, extras).await.map_err(StartError::from)?;
     extras.check(config, saved.as_ref())?;
 
-    let may_found = extras.voters.is_some() && saved.as_ref().is_none_or(|saved| saved.charter.is_none());
+    let may_found = extras.voters.is_some() && saved.as_ref().is_none_or(|saved| saved.initial_config.is_none());
     let remembered = saved.iter().flat_map(|saved| &saved.peers).map(|(_, address)| address);
     let seeds: Vec<_> = config.leaders.iter().chain(remembered).cloned().collect();
     // A founder of fixed voters keeps its port, because the other founders have it in their lists.
@@ -283,13 +283,15 @@ fn new_member(
 ) -> Member {
     let mut disk = None;
     let mut remembered = Vec::new();
-    if let Some(Saved { peers, restored, recovered, records, authors, charter, level, log_base, gaps, .. }) = saved {
+    if let Some(Saved { peers, restored, recovered, records, authors, initial_config, level, log_base, gaps, .. }) =
+        saved
+    {
         setup.service.member_addresses = peers.iter().map(|(_, address)| address.clone()).collect();
         disk = Some(restored);
         remembered = [recovered.absent.clone(), peers].concat();
         setup.recovered = Some(recovered);
         setup.records = records;
-        setup.service.charter = charter;
+        setup.service.initial_config = initial_config;
         setup.log_base = log_base;
         setup.gaps = gaps;
         setup.service.level = level;

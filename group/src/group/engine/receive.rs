@@ -4,8 +4,8 @@
 //! another group, or a member that was removed. So a frame from c passes these checks in turn:
 //!
 //! 1. If the group has *fixed voters*, a set number of members that confirm its log, the *gate* blocks c until it has
-//!    shown the same *charter*, the ids of the group's founders. Until then only the messages by which it shows that
-//!    are handled.
+//!    shown the same *initial configuration*, the ids of the group's founders. Until then only the messages by which it
+//!    shows that are handled.
 //! 2. If c is unreachable, or *barred* because the group has removed it, the frame is dropped.
 //! 3. If c is not in the *roster*, the leader's list of members, it may ask to join and compare rosters. It may not
 //!    chat, take part in the log or send requests. Its extensions do get through, so each layer above the group checks
@@ -21,10 +21,10 @@ use tracing::{debug, trace};
 
 use super::Engine;
 use crate::envelope::{Envelope, Hello, JOINS_ONLY};
-use crate::extension::Extension;
 use crate::group::gate::Reply;
 use crate::group::layers::is_outdated;
 use crate::group::{admission, membership};
+use crate::layer::LayerInput;
 use crate::message::{self, Incoming, Message};
 use crate::news::News;
 use crate::register::Decision;
@@ -42,9 +42,9 @@ impl Engine {
                 }
                 read if self.gate.is_blocked(from) => self.handle_blocked(from, read.ok()),
                 Ok(Incoming::Cast(bytes)) => casts.push(bytes),
-                Ok(Incoming::Extension(tag, content)) => {
+                Ok(Incoming::LayerInput(tag, content)) => {
                     if self.members.peers().reaches(from) && !self.members.register().is_barred(from) {
-                        self.cx.outbox.extend(Extension::Envelope(from, tag, content));
+                        self.cx.outbox.extend(LayerInput::Envelope(from, tag, content));
                     }
                 }
                 Ok(Incoming::Message(message)) => {
@@ -68,12 +68,12 @@ impl Engine {
         let Some(peer) = self.gate.blocked_peer(from).or(self.members.peers().info(from)).cloned() else { return };
         let Message::Envelope(envelope) = message else { return };
         match envelope {
-            // A stance says which charter its sender has, if any. A peer asks for one in return while it blocks this
-            // one.
-            Envelope::Stance(stance, asks) => {
+            // A bootstrap state says which initial configuration its sender has, if any. A peer asks for one in return
+            // while it blocks this one.
+            Envelope::BootstrapState(bootstrap_state, asks) => {
                 self.update_gate();
                 let reply = if asks { Reply::Wanted } else { Reply::Unwanted };
-                self.gate.handle_bootstrap_state(&peer, stance, reply, &mut self.cx);
+                self.gate.handle_bootstrap_state(&peer, bootstrap_state, reply, &mut self.cx);
                 // After a long pause, the peer may have lost this member while this member never lost the peer. It has
                 // dropped any hello while it was blocking.
                 if asks && self.members.peers().reaches(from) {
@@ -200,7 +200,7 @@ impl Engine {
         }
         self.gate.handle_version(from, &hello.version);
         // Hellos are repeated, so this repairs a report of the levels or a testimony that a relay has lost.
-        if self.gate.charter().is_some() {
+        if self.gate.initial_config().is_some() {
             self.gate.send_levels(vec![from], &mut self.cx.outbox);
         } else {
             self.gate.witness.testify(from, &mut self.cx.outbox);
@@ -250,8 +250,8 @@ impl Engine {
                 cx.timeline.history_mut().handle_log_message(from, *message, now);
             }
             Message::Compact(accept) => cx.timeline.history_mut().handle_compact(from, *accept, now),
-            Message::Envelope(Envelope::CompactLearn(lesson)) => {
-                cx.timeline.history_mut().handle_lesson(from, *lesson, now)
+            Message::Envelope(Envelope::CompactLearn(catch_up_batch)) => {
+                cx.timeline.history_mut().handle_catch_up_batch(from, *catch_up_batch, now)
             }
             // The id of a private message must be one of its sender's. The receiver shows each id only once, so a
             // forged id could suppress the message that somebody else sends under it.

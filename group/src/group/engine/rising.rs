@@ -23,7 +23,7 @@ use crate::service::{Level, LevelObstacles};
 impl Engine {
     /// Returns true unless the voters are fixed, or this member is at level 4 already.
     fn may_rise(&self) -> bool {
-        self.gate.charter().is_none() && self.gate.upgrade.own().bound < Level::FOUR
+        self.gate.initial_config().is_none() && self.gate.upgrade.own().bound < Level::FOUR
     }
 
     /// Notes that this member has founded a group, or goes on alone with its stored one.

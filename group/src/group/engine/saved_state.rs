@@ -88,8 +88,8 @@ impl SavedState {
         if self.index.is_some() {
             // Only a skip since this member's start counts as a gap. After a restart, the log in memory also begins at
             // a snapshot, but that is no reason to withhold votes.
-            if self.installs != log.leaps() {
-                self.installs = log.leaps();
+            if self.installs != log.snapshot_installs() {
+                self.installs = log.snapshot_installs();
                 self.install_index = log.first_in_memory() - 1;
             }
             // The state cannot be rebuilt if the log has skipped an entry that it needs, or if the disk lacks one.

@@ -4,11 +4,12 @@
 //! It must never mix with another group, or two leaders could hold the same lock. Suppose that host c loses its disk
 //! and is set up again as part of a new group, while a and b still dial its address. The *gate* then *blocks* c: the
 //! election, the roster (the list of members) and the log never hear that it is reachable. A peer is unblocked once it
-//! has shown the same *charter*, the ids of the group's founders, and understands the *level* (the version of the
-//! group's rules) that this member is bound to. A charter is *sealed* once all founders have stored it.
+//! has shown the same *initial configuration*, the ids of the group's founders, and understands the *level* (the
+//! version of the group's rules) that this member is bound to. An initial configuration is *sealed* once all founders
+//! have stored it.
 //!
 //! The [`Gate`] makes those decisions, and this module carries them out in the other parts. Decisions 21 and 24 in
-//! `docs/decisions` explain charters and levels.
+//! `docs/decisions` explain initial configurations and levels.
 
 use std::time::Duration;
 
@@ -16,9 +17,9 @@ use overlay::{DialError, PeerId, PeerInfo, Unreachable};
 use tracing::warn;
 
 use super::Engine;
-use crate::extension;
 use crate::group::layers::UPGRADE_ADVICE;
 use crate::group::peers::{Path, run_of};
+use crate::layer;
 use crate::service::{Foreigner, Level};
 use crate::text;
 
@@ -33,7 +34,8 @@ impl Engine {
     /// Tells all parts that a peer is reachable.
     pub(crate) fn add_peer(&mut self, peer: PeerInfo, path: Path) {
         let id = peer.id;
-        // A strict gate has sent this with its stance. It must come before the hello, on which an admission waits.
+        // A strict gate has sent this with its bootstrap state. It must come before the hello, on which an admission
+        // waits.
         if !self.gate.bootstrap.is_strict() {
             self.gate.witness.testify(id, &mut self.cx.outbox);
         }
@@ -56,19 +58,19 @@ impl Engine {
         self.requests.handle_lost(peer);
     }
 
-    /// Switches all parts to fixed voters if the charter is sealed.
+    /// Switches all parts to fixed voters if the initial configuration is sealed.
     pub(crate) fn apply_fixed_voters(&mut self) {
-        let Some(charter) = self.gate.charter() else { return };
+        let Some(initial_config) = self.gate.initial_config() else { return };
         let history = self.cx.timeline.history_mut();
         let me = self.members.me();
         let now = self.cx.now.instant;
-        history.log_mut().fix_voters(charter.founders(), now);
+        history.log_mut().fix_voters(initial_config.founders(), now);
         // If this log is replaced by that of another history, only its chat messages are offered again. An old write of
         // a service could otherwise be confirmed on top of a newer value.
-        history.repeat_only(extension::is_chat);
-        // Each founder may begin the log, because all of them derive the same first configuration from the charter.
-        // This does nothing if the disk already has a log.
-        if charter.founders().contains(&me.id) {
+        history.repeat_only(layer::is_chat);
+        // Each founder may begin the log, because all of them derive the same first configuration from the initial
+        // configuration. This does nothing if the disk already has a log.
+        if initial_config.founders().contains(&me.id) {
             history.begin(now);
         }
         self.voting.fix_voters();
@@ -82,7 +84,8 @@ impl Engine {
     /// Adds the peers that the gate lets through, and blocks those that must prove themselves again. Returns false
     /// while this member may not join a group.
     pub(super) fn update_gate(&mut self) -> bool {
-        // The gate is *strict* if this member deals only with peers that have its sealed charter or its origin.
+        // The gate is *strict* if this member deals only with peers that have its sealed initial configuration or its
+        // origin.
         let was_strict = self.gate.bootstrap.is_strict();
         // A member that has a roster without being strict is in a group without fixed voters, which the gate records.
         if self.members.roster().is_some() {
@@ -96,7 +99,8 @@ impl Engine {
         let has_become_strict = !was_strict && self.gate.bootstrap.is_strict();
         if has_level_risen || has_become_strict {
             // The parts may be seeing peers that passed under the looser rules. If the gate has become strict, nobody
-            // has had to show a charter, so all are blocked. Otherwise only those are that it would now keep out.
+            // has had to show an initial configuration, so all are blocked. Otherwise only those are that it would now
+            // keep out.
             let is_unproved = |peer: &PeerId| has_become_strict || !self.gate.accepts(*peer);
             let unproved = self.members.peers().reachable().filter(is_unproved);
             for peer in unproved.collect::<Vec<_>>() {
@@ -152,7 +156,7 @@ impl Engine {
     /// raises the group. Returns true if the bound has risen since the last call. Being *bound* means that it refuses
     /// peers that do not understand that level.
     fn review_bound(&mut self) -> bool {
-        if self.gate.charter().is_some() {
+        if self.gate.initial_config().is_some() {
             self.gate.upgrade.bind(self.voting.fold().level().max(Level::THREE));
         } else if !self.gate.is_unfixed() {
             // A member without a group has no level yet.

@@ -1,14 +1,14 @@
 //! Decides whether a member that cannot get into a group with fixed voters waits, gives up, or goes on alone.
 //!
 //! Such a group has a set number of members that confirm its *history*, the replicated log, and is identified by its
-//! *charter*, the ids of its founders. A member's *gate* refuses the peers with another history, the *foreigners*.
-//! Suppose that host a starts, and its *seeds*, the addresses to join through, lead to b and c. What stands in its way
-//! is an [`Obstacle`], which is shown to the operator:
+//! *initial configuration*, the ids of its founders. A member's *gate* refuses the peers with another history, the
+//! *foreigners*. Suppose that host a starts, and its *seeds*, the addresses to join through, lead to b and c. What
+//! stands in its way is an [`Obstacle`], which is shown to the operator:
 //!
 //! - If b and c are not up yet, and the three are to found a group, waiting helps.
 //! - If b and c are foreigners, it does not, so a gives up and says why.
-//! - But if a was *restored* from a backup, which gives it a new charter, b and c may just be hosts of the old group.
-//!   Then a may have the only good copy of the history, and goes on without them.
+//! - But if a was *restored* from a backup, which gives it a new initial configuration, b and c may just be hosts of
+//!   the old group. Then a may have the only good copy of the history, and goes on without them.
 
 use overlay::{Address, DialError, PeerId, Refusal};
 use tracing::warn;
@@ -16,7 +16,7 @@ use tracing::warn;
 use super::{Gate, LOG_TARGET};
 use crate::group::context::Context;
 use crate::group::membership::Membership;
-use crate::service::{Charter, Diagnosis, Obstacle, Relation};
+use crate::service::{Diagnosis, InitialConfig, Obstacle, Relation};
 
 impl Gate {
     /// Returns false while this member may not join a group. It is then made to wait, or to give up.
@@ -33,12 +33,13 @@ impl Gate {
             }
         }
 
-        // A member is deserted if it cannot found a group, and all that offered it a charter have gone. With
-        // `--join-only` it is meant to wait however long that takes.
+        // A member is deserted if it cannot found a group, and all that offered it an initial configuration have gone.
+        // With `--join-only` it is meant to wait however long that takes.
         let is_deserted = self.bootstrap.is_deserted() && !self.bootstrap.joins_only();
         let is_hopeless = is_deserted || self.obstacle().is_some_and(|diagnosis| diagnosis.is_hopeless);
-        // A closed gate lacks a charter, or a peer's word for the number of voters. Some peer may still supply that, so
-        // the member waits out its time to join. Otherwise it faces another history, which will never become its own.
+        // A closed gate lacks an initial configuration, or a peer's word for the number of voters. Some peer may still
+        // supply that, so the member waits out its time to join. Otherwise it faces another history, which will never
+        // become its own.
         let is_closed = self.is_closed();
         let is_shut_out = is_hopeless && (!is_closed || membership.is_overdue(cx.now.instant));
         // A peer's word is needed if this member was started with a number of voters that its own log does not know.
@@ -64,10 +65,10 @@ impl Gate {
         if self.may_be_mutual(address) {
             return other_history();
         }
-        // A host of the old group may refuse a restored member without ever showing its charter: it may have met an
-        // earlier run, or have a list of allowed ids. Only a refusal from the restored group itself counts, which is
-        // known by the addresses of its members.
-        let is_restored = self.group().is_some_and(Charter::is_restored);
+        // A host of the old group may refuse a restored member without ever showing its initial configuration: it may
+        // have met an earlier run, or have a list of allowed ids. Only a refusal from the restored group itself counts,
+        // which is known by the addresses of its members.
+        let is_restored = self.group().is_some_and(InitialConfig::is_restored);
         if !is_restored || self.member_addresses.contains(address) {
             return error;
         }
@@ -83,7 +84,7 @@ impl Gate {
         if let Some(current) = self.resize.mismatch() {
             return Some(Diagnosis::hopeless(Obstacle::OwnVoters(current)));
         }
-        // Several groups offer a charter. Waiting helps, because the operator can stop the wrong one.
+        // Several groups offer an initial configuration. Waiting helps, because the operator can stop the wrong one.
         if self.bootstrap.is_torn() {
             let groups = self.bootstrap.groups_on_offer();
             let descriptions = groups.iter().map(|group| self.describe_offer(group));
@@ -120,12 +121,12 @@ impl Gate {
             return !self.is_laptop;
         }
         // A restored member goes on, because it may have the only copy of the history.
-        !self.group().is_some_and(Charter::is_restored)
+        !self.group().is_some_and(InitialConfig::is_restored)
     }
 
     /// Returns what a foreigner's group is to this member's, if both are of the same kind.
     fn relation_of(&self, peer: PeerId) -> Option<Relation> {
-        Some(self.group()?.relation_of(self.foreigners.charter_of(peer)?))
+        Some(self.group()?.relation_of(self.foreigners.initial_config_of(peer)?))
     }
 }
 

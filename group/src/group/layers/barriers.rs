@@ -77,12 +77,12 @@ struct Read {
 struct Received {
     number: u64,
     /// `None` until this leader is able to choose an index.
-    answer: Option<Answer>,
+    answer: Option<ReadIndex>,
 }
 
 /// The index with which the leader answers once a majority has granted `round` under `ballot`.
 #[derive(Clone, Copy, Debug)]
-struct Answer {
+struct ReadIndex {
     ballot: Ballot<PeerId>,
     round: u64,
     index: u64,
@@ -138,7 +138,7 @@ impl Barriers {
             // Rounds are counted anew under each ballot, so an answer from an earlier ballot has to be replaced.
             if request.answer.is_none_or(|answer| answer.ballot != ballot) {
                 // The last round began before the request, so its grants may be older than a successor's election.
-                request.answer = Some(Answer { ballot, round: rounds.last + 1, index: barrier_index(log) });
+                request.answer = Some(ReadIndex { ballot, round: rounds.last + 1, index: barrier_index(log) });
             }
         }
         // While a round is under way, requests gather for the next one, so that many reads need few rounds.
@@ -214,10 +214,10 @@ impl Barriers {
 ///
 /// Its indexes then stand for other entries. This member's log may have reached such an index long ago, and the read
 /// would see state that the group has abandoned. A leader that has not reported its history yet counts too, because its
-/// answer is urgent and can overtake that report. The `regime` is the id of this member's history. Without one it has
-/// confirmed nothing, and so has no abandoned state.
+/// answer is urgent and can overtake that report. The `history_id` is the id of this member's history. Without one it
+/// has confirmed nothing, and so has no abandoned state.
 fn may_be_in_other_history(leader: PeerId, log: &Log<PeerId>) -> bool {
-    log.fixed_voters().is_some() && log.regime().is_some() && leader != log.me() && log.may_be_elsewhere(leader)
+    log.fixed_voters().is_some() && log.history_id().is_some() && leader != log.me() && log.may_be_elsewhere(leader)
 }
 
 /// Returns an index beyond which nobody knows an entry to be confirmed.

@@ -175,9 +175,9 @@ impl Handover {
         }
     }
 
-    /// Returns the cause once the handover may go ahead. The caller asks after every input. `patience` is how long the
-    /// release may take to be confirmed.
-    pub(super) fn poll(&mut self, release: Release, patience: Duration, now: Instant) -> Option<Cause> {
+    /// Returns the cause once the handover may go ahead. The caller asks after every input. `adaptive_timeout` is how
+    /// long the release may take to be confirmed.
+    pub(super) fn poll(&mut self, release: Release, adaptive_timeout: Duration, now: Instant) -> Option<Cause> {
         let is_grace_over = self.requests_until.is_some_and(|until| until <= now);
         if is_grace_over || !self.has_running_requests || self.pending.is_none() {
             self.requests_until = None;
@@ -188,7 +188,7 @@ impl Handover {
             // The release is not even noted until the guards are gone, so its time must not run out meanwhile. This
             // wait needs no limit here. At the end of the stopping time, either the guards expire or the handover is
             // called off.
-            pending.confirm_by = now + patience;
+            pending.confirm_by = now + adaptive_timeout;
             return None;
         }
         let awaits_confirmation = release == Release::Unconfirmed && now < pending.confirm_by;

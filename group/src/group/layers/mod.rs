@@ -48,7 +48,7 @@ use std::time::{Duration, Instant};
 
 use election::Willingness;
 use history::{Ballot, Earliest as _, FlowMessage, LogMessage};
-use overlay::{FANOUT, MAX_PATIENCE, PeerId, PeerInfo, Unreachable};
+use overlay::{FANOUT, MAX_TIMEOUT_FACTOR, PeerId, PeerInfo, Unreachable};
 
 use self::barriers::Barriers;
 use self::checkup::Checkup;
@@ -72,8 +72,8 @@ use super::members::Members;
 use super::settings::Settings;
 use crate::delay::Delay;
 use crate::envelope::{Envelope, OBSERVER};
-use crate::extension::Extension;
 use crate::fitness::Fitness;
+use crate::layer::LayerInput;
 use crate::lease::{self, Action, Leasing, Record, Renewal, Wish};
 use crate::message::Message;
 use crate::service::{Stoppability, Tags};
@@ -112,8 +112,8 @@ pub(super) struct Layers {
     /// True while a higher layer has something to log before this member hands over.
     pub(super) delays_handover: bool,
     /// The time that an answer may take: the timeout, or more over slow links.
-    pub(super) patience: Duration,
-    /// The configured timeout, which is the patience over fast links.
+    pub(super) adaptive_timeout: Duration,
+    /// The configured timeout, which is the adaptive timeout over fast links.
     pub(super) timeout: Duration,
 }
 
@@ -151,7 +151,7 @@ impl Layers {
             withholds_lease: false,
             stoppability: Stoppability::default(),
             delays_handover: false,
-            patience: timeout,
+            adaptive_timeout: timeout,
             timeout,
         }
     }
@@ -163,7 +163,7 @@ impl Layers {
         self.survey.greet(peer, members, cx);
         // The crates above this one have envelopes too, and greet a peer once its version is known to fit.
         if self.versions.has_hello(peer) {
-            cx.outbox.extend(Extension::Contact(peer));
+            cx.outbox.extend(LayerInput::Contact(peer));
         }
     }
 
@@ -175,7 +175,7 @@ impl Layers {
 
     pub(super) fn handle_unreachable(&mut self, peer: PeerId, why: Unreachable, cx: &mut Context) {
         self.versions.handle_unreachable(peer);
-        cx.outbox.extend(Extension::Lost(peer));
+        cx.outbox.extend(LayerInput::Lost(peer));
         self.recovery.handle_unreachable(peer, cx);
         self.pre_vote.handle_unreachable(peer);
         self.survey.handle_unreachable(peer);
@@ -246,7 +246,7 @@ impl Layers {
             // The engine gives these to other parts.
             Envelope::Private(..)
             | Envelope::CompactLearn(_)
-            | Envelope::Stance(..)
+            | Envelope::BootstrapState(..)
             | Envelope::Levels(_)
             | Envelope::Upgrade(_)
             | Envelope::Counts(_)
@@ -298,11 +298,11 @@ impl Layers {
     pub(super) fn update_election_timeout(&mut self, links: usize, members: &mut Members, now: Instant) {
         let size = members.roster().map_or(0, |roster| roster.members().count());
         let is_forming = self.forming.review(links, size, now);
-        let silence = if is_forming { self.timeout * MAX_PATIENCE } else { self.patience };
+        let silence = if is_forming { self.timeout * MAX_TIMEOUT_FACTOR } else { self.adaptive_timeout };
         // A leader whose timers are very late assumes that it was paused, and steps down. In a large group it is more
         // likely just busy, and an election would only add to its load. So it may be as late as the others tolerate.
         members.election_mut().set_max_delay(if size > FANOUT { silence } else { self.timeout });
-        members.election_mut().handle_patience(silence, now);
+        members.election_mut().handle_adaptive_timeout(silence, now);
     }
 
     /// Passes a message to the election, unless it asks this leader to yield to a member of higher rank.
@@ -348,7 +348,7 @@ impl Layers {
     fn release_timeout(&self) -> Duration {
         // On congested links, the release waits behind the backlog. It would take longer to confirm than the successor
         // has to wait for the lease to expire.
-        if self.checkup.own.is_congested { Duration::ZERO } else { self.patience }
+        if self.checkup.own.is_congested { Duration::ZERO } else { self.adaptive_timeout }
     }
 
     /// Lets the layers that watch this member's state catch up with the last input.
@@ -451,7 +451,7 @@ impl Layers {
         // again without disks, gets tokens above those that it has forgotten.
         log.set_wall_clock(Duration::from_millis(cx.now.wall.as_millis()));
         self.pre_vote.follow_election(members, now);
-        let has_pre_votes = self.pre_vote.allows_ballot(self.patience / 2, members, log, now);
+        let has_pre_votes = self.pre_vote.allows_ballot(self.adaptive_timeout / 2, members, log, now);
         // The log of a member in doubt must hear from all who may know more. It hears only from those in the roster.
         let awaits_admissions =
             log.fixed_voters().is_none() && log.doubt_of(log.me()).is_some() && members.meets_strangers();

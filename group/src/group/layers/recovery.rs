@@ -1,9 +1,9 @@
 //! Brings back chat messages and votes from the members' disks, after outages, merges and upgrades.
 //!
 //! Each member with a disk sends all peers a [`DiskReport`], which says what that disk holds. The reports serve three
-//! purposes. A *history* is one line of descent of the log, and its id is a `Regime`. A *voter* is a member that counts
-//! towards a quorum. A *session* is one author during one run of its program. The *driver* is the code that does this
-//! member's I/O.
+//! purposes. A *history* is one line of descent of the log, and its id is a `HistoryId`. A *voter* is a member that
+//! counts towards a quorum. A *session* is one author during one run of its program. The *driver* is the code that does
+//! this member's I/O.
 //!
 //! **Founding.** The log hears of each disk, so that a *blank* member, one without a log, founds no new history while a
 //! stored one is in reach.
@@ -25,15 +25,15 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::{Duration, Instant};
 
-use history::{DiskState, DisplacedRead, Holes, Limits, Regime, Salvage, Say, Session};
+use history::{DiskState, DisplacedRead, HistoryId, Holes, Limits, LogRecord, Salvage, Session};
 use overlay::{Address, PeerId};
 use tracing::info;
 
 use super::versions::Versions;
 use crate::envelope::{DiskReport, Envelope};
-use crate::extension;
 use crate::group::context::Context;
 use crate::group::members::Members;
+use crate::layer;
 use crate::message::Message;
 use crate::name::Name;
 use crate::service::{Lineage, Origin, UpgradeRecord, WitnessRecord};
@@ -55,9 +55,9 @@ const DISK_GRACE: Duration = Duration::from_secs(60);
 pub struct Recovered {
     /// The last [`Group::names`](crate::Group::names).
     pub names: Vec<(PeerId, Name)>,
-    /// The last [stored](crate::service::Duty::StoreObservers) list of observers.
+    /// The last [stored](crate::service::DriverAction::StoreObservers) list of observers.
     pub observers: Vec<PeerId>,
-    /// The last [stored](crate::service::Duty::StoreUpgrade) record of the way to level 4, or the default.
+    /// The last [stored](crate::service::DriverAction::StoreUpgrade) record of the way to level 4, or the default.
     pub upgrade: UpgradeRecord,
     /// The addresses of earlier members, the latest last. The driver dials each for that member only.
     pub absent: Vec<(PeerId, Address)>,
@@ -65,14 +65,15 @@ pub struct Recovered {
     pub displaced: BTreeMap<Session, Range<u64>>,
     /// The id that this member had before members had keys.
     pub former_id: Option<PeerId>,
-    /// The last [stored](crate::service::Duty::StoreWitness) record of whether this disk and the voters' disks may have
-    /// lost writes, or the default. `None` if the driver keeps none.
+    /// The last [stored](crate::service::DriverAction::StoreWitness) record of whether this disk and the voters' disks
+    /// may have lost writes, or the default. `None` if the driver keeps none.
     pub witness: Option<WitnessRecord>,
     /// The number of commits that the disk has synced in all its life.
     pub commits: u64,
     /// The earlier runs on this disk. `None` if the driver does not record them.
     pub lineage: Option<Lineage>,
-    /// The origin that a restore has given the group, or that the member has [adopted](crate::service::Duty::StoreOrigin).
+    /// The origin that a restore has given the group, or that the member has
+    /// [adopted](crate::service::DriverAction::StoreOrigin).
     pub origin: Option<Origin>,
     /// True if the disk has set a damaged store aside. The member may then join a group with a fixed number of voters,
     /// but founds none.
@@ -130,7 +131,7 @@ impl Recovery {
     /// Forgets the disk of a peer that is out of reach, but waits for it if its salvage had not finished.
     pub(super) fn handle_unreachable(&mut self, peer: PeerId, cx: &mut Context) {
         let Some(report) = self.reports.remove(&peer) else { return };
-        let has_finished = report.holes_in(cx.timeline.history().log().regime()).is_some();
+        let has_finished = report.holes_in(cx.timeline.history().log().history_id()).is_some();
         // A log is *used* once it has had a user's entry or a second voter. An unused one has no messages to lose.
         if report.state.is_used && !has_finished {
             self.awaited.insert(peer, cx.now.instant + DISK_GRACE);
@@ -139,7 +140,7 @@ impl Recovery {
     }
 
     /// Takes the displaced messages that [`poll_read`](Self::poll_read) asked for, or `None` if the read has failed.
-    pub(crate) fn handle_read(&mut self, read: DisplacedRead, page: Option<Vec<Say>>, now: Instant) {
+    pub(crate) fn handle_read(&mut self, read: DisplacedRead, page: Option<Vec<LogRecord>>, now: Instant) {
         if let Some(salvage) = &mut self.salvage {
             salvage.handle_read(read, page, now);
         }
@@ -163,7 +164,7 @@ impl Recovery {
         self.awaited.retain(|peer, until| now < *until && !members.known_register().is_barred(*peer));
         if members.leads() {
             // `None` forbids all skips, because an awaited disk may have any of the missing messages.
-            let history = cx.timeline.history().log().regime();
+            let history = cx.timeline.history().log().history_id();
             let holes = if self.awaited.is_empty() { self.holes(history, members) } else { None };
             cx.timeline.history_mut().limit_skips(holes);
         }
@@ -198,7 +199,7 @@ impl Recovery {
         // Only chat is offered in full. A program's old write would overwrite newer ones, so it is offered as a number
         // to skip. Offers that cannot be sent below, or that no quorum could confirm, are not lost: the salvage repeats
         // them until the log has them.
-        let offers = history.erase_offers(salvage.poll_offers(history.pool(), extension::is_chat, now));
+        let offers = history.erase_offers(salvage.poll_offers(history.pool(), layer::is_chat, now));
         if offers.is_empty() || !cx.timeline.has_quorum() {
             return;
         }
@@ -214,7 +215,7 @@ impl Recovery {
     /// Sends this member's report to all reachable peers, if it has changed.
     fn report(&mut self, members: &Members, cx: &mut Context) {
         let Some(salvage) = &self.salvage else { return };
-        let salvaged = salvage.finished().map(|(regime, holes)| (regime, holes.clone()));
+        let salvaged = salvage.finished().map(|(history_id, holes)| (history_id, holes.clone()));
         let report =
             DiskReport { state: cx.timeline.history().log().disk_state(), salvaged, former_id: self.former_id };
         if self.reports.get(&members.me().id) != Some(&report) {
@@ -225,7 +226,7 @@ impl Recovery {
 
     /// Returns for each author the least hole of all reachable disks, up to which the leader may skip. Returns `None`
     /// while one of the disks has not finished its salvage for this history.
-    fn holes(&self, history: Option<Regime<PeerId>>, members: &Members) -> Option<Holes> {
+    fn holes(&self, history: Option<HistoryId<PeerId>>, members: &Members) -> Option<Holes> {
         let mut all = Holes::new();
         for (peer, report) in &self.reports {
             // An *observer*, which never votes, or a member that is rebuilding its state, reports no history, but may

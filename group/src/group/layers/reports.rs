@@ -33,13 +33,13 @@ const LIFETIME: u32 = 5;
 /// The reports that this member has received, and the last one that it has sent.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Reports {
-    heard: BTreeMap<PeerId, Report>,
+    heard: BTreeMap<PeerId, TimedVitals>,
     /// This member's last report, while it has a reason to send any.
-    sent: Option<Report>,
+    sent: Option<TimedVitals>,
 }
 
 #[derive(Clone, Debug)]
-struct Report {
+struct TimedVitals {
     vitals: Vitals,
     at: Instant,
 }
@@ -52,7 +52,7 @@ impl Reports {
         vitals.slow_links.shrink_to_fit();
         vitals.diverged.truncate(MAX_DIVERGED);
         vitals.diverged.shrink_to_fit();
-        self.heard.insert(from, Report { vitals, at: now });
+        self.heard.insert(from, TimedVitals { vitals, at: now });
     }
 
     /// Drops the report of a peer that is out of reach.
@@ -79,7 +79,7 @@ impl Reports {
             let wants = |peer: &PeerId| is_for_all || Some(*peer) == slow_leader;
             let to = members.partners().iter().copied().filter(wants).collect();
             cx.outbox.multicast(to, Message::Envelope(Envelope::Vitals(own.clone())));
-            self.sent = Some(Report { vitals: own.clone(), at: now });
+            self.sent = Some(TimedVitals { vitals: own.clone(), at: now });
         }
     }
 

@@ -257,7 +257,7 @@ impl Exchange {
     /// Sends newcomers the roster and the latest messages, and estimates how long that takes to arrive.
     fn send_welcome(&mut self, newcomers: Vec<PeerId>, roster: Roster, members: &Members, cx: &mut Context) {
         let WelcomedHistory { baseline, lineage, decided, recent } = cx.timeline.welcome(cx.now.instant);
-        let bytes: usize = recent.iter().map(|(_, say)| say.body.len()).sum();
+        let bytes: usize = recent.iter().map(|(_, record)| record.body.len()).sum();
         let transfer_time = Duration::from_secs_f64(bytes as f64 / WELCOME_RATE);
         // A crowd's earlier requests are still on their way here, and do not mean that the welcome was lost.
         let backlog_time = stretch(self.heartbeat, newcomers.len()) - self.heartbeat;

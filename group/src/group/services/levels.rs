@@ -50,7 +50,7 @@ impl Group {
         if Level::FOUR <= self.level() {
             return None;
         }
-        if self.charter().is_none() {
+        if self.initial_config().is_none() {
             return Some(self.engine.obstacles_to_rising(now));
         }
         let older = self.older_peers(Level::FOUR);
@@ -68,8 +68,9 @@ impl Group {
         }
     }
 
-    /// Returns the record for a [`Duty::StoreUpgrade`](crate::service::Duty::StoreUpgrade), if it has changed. Poll it
-    /// before each output, so that no disk gets anything of level 4 while version 0.1.6 could still open it.
+    /// Returns the record for a [`DriverAction::StoreUpgrade`](crate::service::DriverAction::StoreUpgrade), if it has
+    /// changed. Poll it before each output, so that no disk gets anything of level 4 while version 0.1.6 could still
+    /// open it.
     pub fn poll_upgrade_record(&mut self) -> Option<UpgradeRecord> {
         let Engine { gate, auto_upgrade, .. } = &mut self.engine;
         if gate.is_unfixed() { auto_upgrade.poll_record(gate.upgrade.own().bound) } else { None }
@@ -110,7 +111,7 @@ impl Group {
 
     /// Checks that the group can move to `goal` without shutting out a member that it has or needs.
     fn check_upgrade_to(&self, goal: Level, now: Instant) -> Result<(), UpgradeError> {
-        self.charter().ok_or(UpgradeError::NeedsVoters)?;
+        self.initial_config().ok_or(UpgradeError::NeedsVoters)?;
         if goal <= self.engine.gate.upgrade.own().bound {
             return Ok(());
         }

@@ -11,7 +11,8 @@
 //!   it covers.
 //!
 //! The group's *level* is the version of the rules by which all members read the log. *Voters* are the members that
-//! count towards a quorum, and only a group with a fixed number of them has a *charter*, the list of its founders.
+//! count towards a quorum, and only a group with a fixed number of them has an *initial configuration*, the list of its
+//! founders.
 
 use history::MessageId;
 
@@ -82,7 +83,7 @@ impl Group {
         // The log may have confirmed the beginning of the keyspace since `saved` was last told, and its entries must
         // stay.
         self.engine.saved.handle_origin(self.keyspace_origin());
-        if self.charter().is_none() || self.engine.saved.needs(index) {
+        if self.initial_config().is_none() || self.engine.saved.needs(index) {
             return false;
         }
         self.step_history(now, |history| history.log_mut().expire(index, now.instant));

@@ -9,8 +9,9 @@
 //! then after the loss of its disk it would found a second, empty group, and hold a lease beside the real leader. So
 //! the group grows only if its founder and its voter are known to have a seed.
 //!
-//! *Voters* are the members that count towards a quorum. A group's *charter* lists its founders, and its *level* is the
-//! version of the rules by which members read the log. The *fold* is the state that the confirmed entries add up to.
+//! *Voters* are the members that count towards a quorum. A group's *initial configuration* lists its founders, and its
+//! *level* is the version of the rules by which members read the log. The *fold* is the state that the confirmed
+//! entries add up to.
 
 use history::MessageId;
 use overlay::PeerId;
@@ -118,14 +119,14 @@ impl Group {
             }
             members.peers().reaches(*peer) && gate.bootstrap.counts_of(*peer).is_none_or(|counts| !counts.has_seed)
         };
-        let mut suspects = self.charter()?.founders().iter().copied().chain(self.history().log().voters());
+        let mut suspects = self.initial_config()?.founders().iter().copied().chain(self.history().log().voters());
         suspects.find(lacks_seed).map(|peer| self.name_of(peer))
     }
 
     /// Returns the sole founder if it is out of reach and may come back. One that was removed, or whose name another
     /// member has taken over, is not expected to.
     fn absent_founder(&self) -> Option<Name> {
-        let &[founder] = self.charter()?.founders() else { return None };
+        let &[founder] = self.initial_config()?.founders() else { return None };
         let is_here = founder == self.me().id || self.engine.members.peers().reaches(founder);
         // The *register* records who last had each name, and which peers are removed (*barred*).
         let may_return = self.register().is_last_holder(founder) && !self.register().is_barred(founder);

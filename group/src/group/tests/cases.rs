@@ -376,7 +376,7 @@ fn a_kept_line_that_waits_for_another_is_shown_once_when_its_peer_founds_a_group
     net.start_from(Some(Restored::default()), alice.clone(), &[]);
     net.say(alice.id, "Hi");
     net.run(100);
-    let kept = |output: &Output| if let Output::Keep(lines) = output { lines.lines().next() } else { None };
+    let kept = |output: &Output| if let Output::Keep(lines) = output { lines.records().next() } else { None };
     let mut line = net.minds[&alice.id].outputs.iter().find_map(kept).expect("it keeps its line");
     line.heads.push(MessageId { session: history::Session::new(Uuid::from_u128(7)), number: 0 });
     net.kill(alice.id, Unreachable::Ended);

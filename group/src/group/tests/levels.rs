@@ -1,7 +1,7 @@
 //! The rise to level 4 of groups without fixed voters.
 
 use super::*;
-use crate::service::{Duty, LevelObstacles};
+use crate::service::{DriverAction, LevelObstacles};
 
 const MINUTE: u64 = 60_000;
 
@@ -212,6 +212,9 @@ fn a_merge_keeps_the_higher_level_and_shuts_the_older_members_of_the_other_group
     assert!(net.heard(alice).contains(&"after the merge") && net.heard(old).is_empty());
     assert_eq!(level(&net, old), 1, "a leader of 0.1.6 would write a note if it heard of the level");
     let group = &mut net.minds.get_mut(&carol).unwrap().group;
-    let duties: Vec<_> = std::iter::from_fn(|| group.poll_duty()).collect();
-    assert!(duties.contains(&Duty::Require(Level::FOUR)) && duties.contains(&Duty::Disconnect(old)), "{duties:?}");
+    let actions: Vec<_> = std::iter::from_fn(|| group.poll_driver_action()).collect();
+    assert!(
+        actions.contains(&DriverAction::Require(Level::FOUR)) && actions.contains(&DriverAction::Disconnect(old)),
+        "{actions:?}"
+    );
 }

@@ -7,7 +7,7 @@
 
 use std::sync::Arc;
 
-use history::{Author, Entry, Message as Said, Say, Session};
+use history::{Author, Entry, LogRecord, Message as Said, Session};
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 
@@ -33,20 +33,20 @@ fn private(sender: PeerId, number: u64, from: PeerId, to: PeerId) -> Message {
 }
 
 /// Returns a line with this author in any session.
-fn line(session: Session, author: Option<Author>, body: &Body) -> Say {
+fn line(session: Session, author: Option<Author>, body: &Body) -> LogRecord {
     let (id, body) = (MessageId { session, number: 0 }, overlay::encode(body).unwrap().into());
-    Say { id, lamport: 5, after: None, heads: Vec::new(), body, author }
+    LogRecord { id, lamport: 5, after: None, heads: Vec::new(), body, author }
 }
 
 /// Changes the lines that a leader's message adds to the log. Returns true if there are any.
-fn with_entries(frame: &mut Bytes, change: impl Fn(&mut Say)) -> bool {
+fn with_entries(frame: &mut Bytes, change: impl Fn(&mut LogRecord)) -> bool {
     let Ok(Incoming::Message(message)) = read_frame(frame.clone()) else { return false };
     let Message::Log(mut log) = *message else { return false };
     let history::LogMessage::Accept { entries, .. } = &mut *log else { return false };
     let mut changed = false;
     let altered = entries.iter().map(|mut entry| {
-        if let Entry::Line(say) = Arc::make_mut(&mut entry) {
-            change(say);
+        if let Entry::Record(record) = Arc::make_mut(&mut entry) {
+            change(record);
             changed = true;
         }
         entry
@@ -103,7 +103,7 @@ fn a_stranger_says_nothing_in_a_group_and_is_answered_nothing() {
     let bob = Barred { id: ids[1], name: "bob".parse().unwrap() };
     let (told, sent) = (net.minds[&ids[0]].events.len(), net.in_flight.len());
     for message in [
-        Message::Pool(Said::Lines(said.into())),
+        Message::Pool(Said::Records(said.into())),
         private(ids[1], 1, ids[1], ids[0]),
         private(stranger, 2, stranger, ids[0]),
         Message::Claims(vec![(ids[1], claim)]),
@@ -174,7 +174,7 @@ fn a_line_or_vote_in_the_name_of_another_is_neither_shown_nor_counted() {
         line(carol.session(), None, &text("I said this long ago")),
     ] {
         for at in &ids[..2] {
-            net.hand_in(*at, ids[2], Message::Pool(Said::Lines(said.clone().into())).to_frame().unwrap());
+            net.hand_in(*at, ids[2], Message::Pool(Said::Records(said.clone().into())).to_frame().unwrap());
         }
     }
     net.run(500);
@@ -199,7 +199,7 @@ fn a_leader_cannot_put_a_line_in_the_name_of_another_into_the_history() {
     let changed = net
         .in_flight
         .iter_mut()
-        .filter_map(|(_, _, frame)| with_entries(frame, |say| *say = forged.clone()).then_some(()));
+        .filter_map(|(_, _, frame)| with_entries(frame, |record| *record = forged.clone()).then_some(()));
     assert_eq!(changed.count(), 2);
     net.run(500);
     net.say(ids[1], "I stay");
@@ -219,7 +219,7 @@ fn members_notice_that_the_leader_changed_a_line() {
     let resign = Bytes::from(overlay::encode(&text("I resign")).unwrap());
     let entries = net.in_flight.iter_mut().filter(|(from, ..)| *from == ids[0]);
     let changed =
-        entries.filter_map(|(_, _, frame)| with_entries(frame, |say| say.body = resign.clone()).then_some(()));
+        entries.filter_map(|(_, _, frame)| with_entries(frame, |record| record.body = resign.clone()).then_some(()));
     assert_eq!(changed.count(), 2);
     net.run(500);
     let is_alarm = |event: &Event| matches!(event, Event::Alarm(what) if what.contains("not what its author said"));

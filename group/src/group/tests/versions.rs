@@ -1,7 +1,7 @@
 //! Members that are too old, and members whose hellos do not arrive.
 
 use super::*;
-use crate::service::Duty;
+use crate::service::DriverAction;
 
 /// Returns a group of alice and bob, and a third peer that dials alice.
 fn with_third(hello: Option<&'static str>) -> (Net, [PeerId; 3]) {
@@ -17,10 +17,10 @@ fn disconnected(net: &mut Net, id: PeerId) -> Vec<PeerId> {
     assert!(net.barred.values().all(Vec::is_empty));
     let group = &mut net.minds.get_mut(&id).unwrap().group;
     let mut peers = Vec::new();
-    while let Some(duty) = group.poll_duty() {
-        match duty {
-            Duty::Disconnect(peer) => peers.push(peer),
-            Duty::Refuse(refused) => assert!(refused.is_empty()),
+    while let Some(action) = group.poll_driver_action() {
+        match action {
+            DriverAction::Disconnect(peer) => peers.push(peer),
+            DriverAction::Refuse(refused) => assert!(refused.is_empty()),
             _ => {}
         }
     }

@@ -7,7 +7,7 @@
 
 use std::time::{Duration, Instant};
 
-use history::{Index, Say};
+use history::{Index, LogRecord};
 
 /// The most bytes of messages in a welcome under load. A hundred messages typed by people still fit.
 const BUSY_WELCOME_BYTES: usize = 16 * 1024;
@@ -47,13 +47,13 @@ impl Activity {
     }
 
     /// Drops the oldest messages of a welcome that is too long for the present load.
-    pub(super) fn shorten(&self, welcome: &mut Vec<(Index, Say)>, now: Instant) {
+    pub(super) fn shorten(&self, welcome: &mut Vec<(Index, LogRecord)>, now: Instant) {
         if self.busy_periods_at(now) < STEADY_PERIODS {
             return;
         }
         let mut bytes = 0;
-        for (position, (_, say)) in welcome.iter().enumerate().rev() {
-            bytes += say.body.len();
+        for (position, (_, record)) in welcome.iter().enumerate().rev() {
+            bytes += record.body.len();
             if bytes > BUSY_WELCOME_BYTES {
                 welcome.drain(..=position);
                 return;

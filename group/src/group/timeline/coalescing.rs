@@ -156,7 +156,7 @@ impl Coalescing {
     /// Counts an `Accept` towards the run, or starts again from zero if any of its entries is not this member's own.
     fn extend_run(&mut self, entries: &Entries<PeerId>, now: Instant) {
         // A *piece* is a batch of one author's entries (*lines*), or an entry of the log itself, which is nobody's own.
-        let is_own = entries.pieces().all(|piece| piece.lines().is_some_and(|lines| lines.session() == self.session));
+        let is_own = entries.pieces().all(|piece| piece.records().is_some_and(|lines| lines.session() == self.session));
         self.run_length = if is_own { self.run_length.saturating_add(1) } else { 0 };
         self.run_ends_at = now + MAX_GAP;
     }
@@ -167,7 +167,7 @@ impl Coalescing {
         lingering.count += entries.len();
         let has_time = self.may_linger_at <= now && now < lingering.since + MAX_GAP;
         // Any entry but chat takes effect only when it is confirmed, so somebody would notice its delay.
-        let is_chat = || entries.pieces().filter_map(Piece::lines).all(|lines| lines.bodies().all(Body::is_line));
+        let is_chat = || entries.pieces().filter_map(Piece::records).all(|lines| lines.bodies().all(Body::is_line));
         has_time && lingering.count < FULL_BATCH && is_chat()
     }
 

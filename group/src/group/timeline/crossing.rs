@@ -35,11 +35,11 @@ pub(super) fn send(
     // A member that is catching up may have asked to be left out of broadcasts, which would compete for its link.
     let listeners = || partners.iter().copied().filter(|peer| history.is_listening(*peer)).collect();
     match (transmit.to, transmit.message) {
-        (To::All, PoolMessage::Lines(lines)) => broadcast(lines, listeners(), history, outbox),
+        (To::All, PoolMessage::Records(lines)) => broadcast(lines, listeners(), history, outbox),
         (To::All, message) => outbox.multicast(listeners(), Message::Pool(message)),
-        (To::One(peer), PoolMessage::Lines(requested)) => {
+        (To::One(peer), PoolMessage::Records(requested)) => {
             for lines in shareable(requested, peer, history) {
-                outbox.send(peer, Message::Pool(PoolMessage::Lines(lines)));
+                outbox.send(peer, Message::Pool(PoolMessage::Records(lines)));
             }
         }
         (To::One(peer), message) => outbox.send(peer, Message::Pool(message)),
@@ -53,7 +53,7 @@ fn broadcast(lines: Batch, mut peers: Vec<PeerId>, history: &History<PeerId>, ou
     if withholding.filter().has_writes(&lines) {
         peers.retain(|peer| withholding.sharing(*peer, history.log()) == Sharing::Writes);
     }
-    outbox.multicast(peers, Message::Pool(PoolMessage::Lines(lines)));
+    outbox.multicast(peers, Message::Pool(PoolMessage::Records(lines)));
 }
 
 /// Returns what a peer may get of the lines that it has asked for.

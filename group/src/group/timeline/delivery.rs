@@ -21,7 +21,7 @@
 use std::collections::BTreeSet;
 use std::time::Instant;
 
-use history::{Batch, Entry, History, Index, Lineage, MessageId, Piece, Say};
+use history::{Batch, Entry, History, Index, Lineage, LogRecord, MessageId, Piece};
 use overlay::PeerId;
 use tracing::{info, warn};
 
@@ -32,10 +32,10 @@ use super::recent::Recent;
 use super::stored::StoredWrites;
 use crate::body::{Body, own_entry};
 use crate::event::{Event, Message};
-use crate::extension::{self, Extension};
 use crate::fold::is_step;
 use crate::group::outbox::Outbox;
 use crate::group::output::Output;
+use crate::layer::{self, LayerInput};
 use crate::news::News;
 use crate::service::machine;
 
@@ -76,44 +76,44 @@ impl Delivery {
     }
 
     /// Takes the lines that the last run left on the disk as unconfirmed, and reconciles them with the restored log.
-    pub(super) fn resume(&mut self, stored_lines: Vec<Say>, history: &History<PeerId>, outbox: &mut Outbox) {
+    pub(super) fn resume(&mut self, stored_lines: Vec<LogRecord>, history: &History<PeerId>, outbox: &mut Outbox) {
         let applied = history.log().applied();
-        for say in stored_lines {
-            let MessageId { session, number } = say.id;
+        for record in stored_lines {
+            let MessageId { session, number } = record.id;
             if number < applied.next(session) {
                 // The last run ended after the line was confirmed, but before it was deleted.
                 outbox.push(Output::Forget(session, number..number + 1));
             } else {
-                self.stored.note_kept(&say.into());
+                self.stored.note_kept(&record.into());
             }
         }
         // Lines that the log has accepted but not decided need a copy outside it, since a leader may still cut them
         // off.
-        history.log().undecided_lines().for_each(|lines| self.store(lines.clone(), outbox));
+        history.log().undecided_records().for_each(|lines| self.store(lines.clone(), outbox));
     }
 
     /// Shows the earlier lines: first the last confirmed ones, and then those in the pool.
     pub(super) fn deliver_earlier(&mut self, history: &History<PeerId>, outbox: &mut Outbox) {
         self.replay_annotations(history, outbox);
         let confirmed = self.recent.deliver();
-        for (index, say) in confirmed.iter().filter(|(_, say)| Body::is_line(&say.body)) {
-            show(say, Age::Earlier, outbox);
-            outbox.emit(Event::Confirmed { id: say.id, index: *index });
+        for (index, record) in confirmed.iter().filter(|(_, record)| Body::is_line(&record.body)) {
+            show(record, Age::Earlier, outbox);
+            outbox.emit(Event::Confirmed { id: record.id, index: *index });
         }
         // The group may have confirmed the pool's lines long ago, while this member was away. Its log will then bring
         // their indexes among the earlier entries, which are otherwise not reported.
-        let confirmed_ids: BTreeSet<_> = confirmed.iter().map(|(_, say)| say.id).collect();
-        for say in history.pool().lines().filter(|say| !confirmed_ids.contains(&say.id)) {
-            self.awaiting_index.insert(say.id);
-            show(&say, Age::Earlier, outbox);
+        let confirmed_ids: BTreeSet<_> = confirmed.iter().map(|(_, record)| record.id).collect();
+        for record in history.pool().records().filter(|record| !confirmed_ids.contains(&record.id)) {
+            self.awaiting_index.insert(record.id);
+            show(&record, Age::Earlier, outbox);
         }
     }
 
     /// Passes the annotations among the earlier lines to the layers above the group. An *annotation* is a line with the
     /// metadata of the next one, such as what it replies to.
     pub(super) fn replay_annotations(&self, history: &History<PeerId>, outbox: &mut Outbox) {
-        let confirmed = self.recent.lines().into_iter().map(|(_, say)| say);
-        confirmed.chain(history.pool().lines()).for_each(|say| outbox.annotate(say.id, &say.body));
+        let confirmed = self.recent.lines().into_iter().map(|(_, record)| record);
+        confirmed.chain(history.pool().records()).for_each(|record| outbox.annotate(record.id, &record.body));
     }
 
     /// Shows and stores the lines that have arrived in the pool, or reports those that never will.
@@ -125,7 +125,7 @@ impl Delivery {
             }
             history::Event::Skipped { session, from, to } => {
                 info!(%session, from, to, "lines that nobody has any longer");
-                outbox.extend(Extension::Skipped(session, from..to));
+                outbox.extend(LayerInput::Skipped(session, from..to));
                 outbox.emit(Event::Skipped { lines: to.saturating_sub(from) });
             }
         }
@@ -139,7 +139,7 @@ impl Delivery {
         {
             self.stored.forget_below(session, next, outbox);
         }
-        let Some(lines) = decided.piece.lines() else { return };
+        let Some(lines) = decided.piece.records() else { return };
         // A line can be in the log twice, and only its first index counts.
         if !decided.applies {
             return;
@@ -178,19 +178,19 @@ impl Delivery {
         let shared = self.recent.shared_with(history.log().lineage());
         self.retract_welcome(shared.min(index.number() - 1), history, outbox, now);
         self.recent.handle_undecided(index);
-        let Entry::Line(say) = entry else { return };
+        let Entry::Record(record) = entry else { return };
 
         // The application must not hear of the loss of an index that it was never told. It is told none for internal
         // lines, such as votes and the commands for locks, or for annotations. After a restart it is told only some of
         // those on the disk.
-        let is_internal = is_step(&say.body) || say.body.starts_with(&machine::COMMAND);
-        let has_events = !is_internal && extension::annotation(&say.body).is_none();
+        let is_internal = is_step(&record.body) || record.body.starts_with(&machine::COMMAND);
+        let has_events = !is_internal && layer::annotation(&record.body).is_none();
         if self.recent.was_shown(index) && has_events {
-            self.unconfirm(say.id, index, outbox);
+            self.unconfirm(record.id, index, outbox);
         }
         // The line waits again. With fixed voters, anything but chat is stored as a placeholder without its body,
         // because replaying an old write in the new history could overwrite a later one.
-        let waiting = history.withholding().filter().withhold_line(say.clone());
+        let waiting = history.withholding().filter().withhold_record(record.clone());
         self.store(waiting.into(), outbox);
     }
 
@@ -217,16 +217,16 @@ impl Delivery {
     fn confirm_one_by_one(&mut self, first: Index, lines: &Batch, age: Age, outbox: &mut Outbox) {
         // A program's entries in a row travel to the application as one output, as the messages of a batch do.
         let mut entries = Vec::new();
-        for (index, say) in indexed(first, lines) {
-            let was_awaited = self.awaiting_index.remove(&say.id);
-            outbox.annotate(say.id, &say.body);
-            if !Body::is_line(&say.body) {
-                entries.extend(own_entry(index, &say));
+        for (index, record) in indexed(first, lines) {
+            let was_awaited = self.awaiting_index.remove(&record.id);
+            outbox.annotate(record.id, &record.body);
+            if !Body::is_line(&record.body) {
+                entries.extend(own_entry(index, &record));
             } else if was_awaited || age == Age::New {
                 // Any other earlier message was either shown together with its index, or is too old to be shown.
                 // The entries so far go first, so that the events stay in the order of their indexes.
                 outbox.emit_entries(std::mem::take(&mut entries));
-                outbox.emit(Event::Confirmed { id: say.id, index });
+                outbox.emit(Event::Confirmed { id: record.id, index });
             }
         }
         outbox.emit_entries(entries);
@@ -240,8 +240,8 @@ impl Delivery {
         if are_all_new && let Some(messages) = News::messages(lines) {
             return outbox.emit_all(messages);
         }
-        for say in lines.lines().filter(|say| !self.recent.was_delivered(say.id)) {
-            show(&say, Age::New, outbox);
+        for record in lines.records().filter(|record| !self.recent.was_delivered(record.id)) {
+            show(&record, Age::New, outbox);
         }
     }
 
@@ -267,16 +267,16 @@ impl Delivery {
             return;
         }
         let refuted = self.recent.forget_welcome(log.lineage());
-        for (was, say) in refuted.iter().filter(|(_, say)| Body::is_line(&say.body)) {
-            self.unconfirm(say.id, *was, outbox);
+        for (was, record) in refuted.iter().filter(|(_, record)| Body::is_line(&record.body)) {
+            self.unconfirm(record.id, *was, outbox);
         }
         // The log may have passed such a line already, at another index. It will not report that again, so do it here.
         let confirmed = Lookup::new(history, &self.recent).confirmed_from(Index::FIRST);
         let passed = confirmed.take_while(|(index, _)| index.number() <= reported);
-        for (index, say) in passed.filter(|(_, say)| refuted.iter().any(|(_, line)| line.id == say.id)) {
-            let was_awaited = self.awaiting_index.remove(&say.id);
+        for (index, record) in passed.filter(|(_, record)| refuted.iter().any(|(_, line)| line.id == record.id)) {
+            let was_awaited = self.awaiting_index.remove(&record.id);
             if was_awaited {
-                outbox.emit(Event::Confirmed { id: say.id, index });
+                outbox.emit(Event::Confirmed { id: record.id, index });
             }
         }
         self.reoffer(refuted, history, outbox, now);
@@ -286,10 +286,10 @@ impl Delivery {
     /// anew. The log did not have those lines in memory any more, and so could not report them.
     fn retract_after_install(&mut self, history: &mut History<PeerId>, outbox: &mut Outbox, now: Instant) {
         let log = history.log();
-        let lost = self.recent.follow_log(log.lineage(), log.leaps(), log.first_in_memory() - 1);
-        for (was, say) in &lost {
-            if Body::is_line(&say.body) && self.recent.was_shown(*was) {
-                self.unconfirm(say.id, *was, outbox);
+        let lost = self.recent.follow_log(log.lineage(), log.snapshot_installs(), log.first_in_memory() - 1);
+        for (was, record) in &lost {
+            if Body::is_line(&record.body) && self.recent.was_shown(*was) {
+                self.unconfirm(record.id, *was, outbox);
             }
         }
         self.reoffer(lost, history, outbox, now);
@@ -297,21 +297,28 @@ impl Delivery {
 
     /// Returns lines that have lost their indexes to the pool and the disk, so that they are confirmed again. These are
     /// only the last ones. A member with a disk offers the older ones from there, through `history::Salvage`.
-    fn reoffer(&mut self, lost: Vec<(Index, Say)>, history: &mut History<PeerId>, outbox: &mut Outbox, now: Instant) {
+    fn reoffer(
+        &mut self,
+        lost: Vec<(Index, LogRecord)>,
+        history: &mut History<PeerId>,
+        outbox: &mut Outbox,
+        now: Instant,
+    ) {
         // With fixed voters, only chat may move to another history.
-        let lines: Vec<Say> = lost.into_iter().map(|(_, say)| say).filter(|say| history.repeats(say)).collect();
+        let lines: Vec<LogRecord> =
+            lost.into_iter().map(|(_, record)| record).filter(|record| history.repeats(record)).collect();
         history.take_back(lines.clone(), now);
         Batch::gather(lines).into_iter().for_each(|batch| self.store(batch, outbox));
     }
 }
 
 /// Shows a line to the application if it is a chat message. Other lines have no event before they are confirmed.
-fn show(say: &Say, age: Age, outbox: &mut Outbox) {
-    if !Body::is_line(&say.body) {
+fn show(record: &LogRecord, age: Age, outbox: &mut Outbox) {
+    if !Body::is_line(&record.body) {
         return;
     }
-    match message_of(say) {
+    match message_of(record) {
         Some(message) => outbox.emit(Event::Message(Message { earlier: age == Age::Earlier, ..message })),
-        None => warn!(id = %say.id, "an invalid line"),
+        None => warn!(id = %record.id, "an invalid line"),
     }
 }

@@ -71,7 +71,7 @@ impl Decided {
     fn slice(&self, offsets: Range<u64>) -> Option<Self> {
         let index = Index::new(self.index.number() + offsets.start)?;
         let piece = self.piece.slice(offsets)?;
-        let unseen = match (&self.unseen, piece.lines()) {
+        let unseen = match (&self.unseen, piece.records()) {
             (Some(unseen), Some(lines)) => unseen.numbered(lines.numbers()),
             _ => None,
         };

@@ -49,7 +49,7 @@ use std::time::Instant;
 use bytes::Bytes;
 use history::{
     Alarm, Author, Ballot, Baseline, Batch, Earliest as _, Eraser, History, HistoryEvent, Index, Lineage, LogEvent,
-    MessageId, Say, SayError, Session, To,
+    LogRecord, MessageId, SayError, Session, To,
 };
 use overlay::PeerId;
 use tracing::error;
@@ -61,7 +61,7 @@ pub(super) use self::event::{Decided, TimelineEvent};
 pub use self::hole::{Direction, Hole};
 pub(super) use self::query::Lookup;
 pub use self::query::{HistoryQuery, Searchable, Selection};
-use self::quorum::{Quorum, Report};
+use self::quorum::{Quorum, QuorumNews};
 use self::recent::Prefix;
 use super::outbox::Outbox;
 use super::output::Output;
@@ -89,7 +89,7 @@ pub(super) struct WelcomedHistory {
     /// The length of that history.
     pub(super) decided: u64,
     /// Its last lines.
-    pub(super) recent: Vec<(Index, Say)>,
+    pub(super) recent: Vec<(Index, LogRecord)>,
 }
 
 /// The history of one member, and what its application has been told of it.
@@ -206,7 +206,7 @@ impl Timeline {
     /// Reports the missing voters if there is no quorum. Call it on admission, because events before that are dropped.
     pub(super) fn report_quorum(&mut self, peers: &Peers, outbox: &mut Outbox) {
         if !self.has_quorum() {
-            self.quorum.report(Report { is_held: false, missing: self.missing_voters() }, peers, outbox);
+            self.quorum.report(QuorumNews { is_held: false, missing: self.missing_voters() }, peers, outbox);
         }
     }
 
@@ -283,7 +283,7 @@ impl Timeline {
     pub(super) fn handle_welcome(&mut self, history: WelcomedHistory, outbox: &mut Outbox, now: Instant) {
         let WelcomedHistory { baseline, lineage, decided, mut recent } = history;
         // These lines bypass the pool, where the author of every other line is checked.
-        recent.retain(|(_, say)| say.is_authentic());
+        recent.retain(|(_, record)| record.is_authentic());
         let welcomed = Prefix { lineage, len: decided };
         if !self.is_of_own_history(&welcomed) {
             return;
@@ -383,7 +383,7 @@ impl Timeline {
                 outbox.multicast(to, Message::Compact(Box::new(accept)));
             }
             // Members without a vote get the lines once they are decided, in a `Learn`.
-            if let Some((to, learn)) = self.history.split_lesson(&mut transmit, now) {
+            if let Some((to, learn)) = self.history.split_catch_up_batch(&mut transmit, now) {
                 outbox.multicast(to, Message::Envelope(Envelope::CompactLearn(Box::new(learn))));
             }
             outbox.multicast(transmit.to, Message::Log(Box::new(transmit.message)));
@@ -442,7 +442,7 @@ impl Timeline {
     }
 
     fn handle_decided(&mut self, decided: Decided, outbox: &mut Outbox, now: Instant) -> Option<TimelineEvent> {
-        self.activity.note(decided.piece.lines().map_or(0, Batch::bytes), now);
+        self.activity.note(decided.piece.records().map_or(0, Batch::bytes), now);
         // The pool has extra room while there is no quorum. It keeps that until the backlog has shrunk, which each
         // decision may bring about.
         self.history.handle_quorum(self.quorum.is_held());
@@ -486,7 +486,7 @@ impl Timeline {
                 self.early_quorum = None;
                 self.quorum.note_backlog(self.history.pool());
                 self.history.handle_quorum(held);
-                self.quorum.report(Report { is_held: held, missing: self.without_present(missing) }, peers, outbox);
+                self.quorum.report(QuorumNews { is_held: held, missing: self.without_present(missing) }, peers, outbox);
             }
             LogEvent::Alarm(alarm) => {
                 let detail = describe(alarm, peers);

@@ -22,7 +22,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use history::{Batch, History, Index, Log, MessageId, Pool, Say};
+use history::{Batch, History, Index, Log, LogRecord, MessageId, Pool};
 use overlay::PeerId;
 
 use super::hole::Hole;
@@ -91,7 +91,7 @@ impl<'a> Lookup<'a> {
     /// Returns true if a peer may be able to fill the start of the hole, so that a read has reason to wait for it.
     pub(crate) fn may_teach(self, peer: PeerId) -> bool {
         // A peer that has not reported the status of its log yet gets the benefit of the doubt.
-        let Some(status) = self.log.standing_of(peer) else { return true };
+        let Some(status) = self.log.log_status_of(peer) else { return true };
         let next = self.log.decided() + 1;
         // Having that index is not enough. The peer must have it in the same history as the welcome.
         next <= status.decided && status.lineage.agrees(&self.recent.welcomed().lineage, next)
@@ -117,18 +117,18 @@ impl<'a> Lookup<'a> {
 
     /// Returns the last messages in memory before an index.
     pub(crate) fn lines_before(self, before: Index, most: usize) -> Page {
-        let batches = self.log.lines().filter(|(first, _)| *first < before);
+        let batches = self.log.records().filter(|(first, _)| *first < before);
         let in_log = batches.flat_map(|(first, batch)| indexed_reversible(first, batch));
         let earlier = in_log.chain(self.only_in_welcome()).filter(|(index, _)| *index < before);
-        last_page(earlier.filter_map(|(index, say)| line_of(Some(index), &say)), most)
+        last_page(earlier.filter_map(|(index, record)| line_of(Some(index), &record)), most)
     }
 
     /// Returns the first index from `from` on whose message was sent at or after a time. If the log has none, it
     /// returns the index at which one could come next.
     pub(crate) fn first_sent_since(self, time: Timestamp, from: Index) -> Index {
         // The entries of the welcome do not count, because the wanted message may be in the hole before them.
-        for (index, say) in self.in_log_from(from) {
-            if message_of(&say).is_some_and(|message| time <= message.sent_at) {
+        for (index, record) in self.in_log_from(from) {
+            if message_of(&record).is_some_and(|message| time <= message.sent_at) {
                 return index;
             }
         }
@@ -139,17 +139,17 @@ impl<'a> Lookup<'a> {
     /// author is a user, who chats through a member without being one.
     pub(crate) fn find(self, id: MessageId, batches: usize) -> Option<(Line, bool)> {
         let has_it = |batch: &Batch| batch.session() == id.session && batch.numbers().contains(&id.number);
-        let candidates = self.log.lines().rev().take(batches).filter(|(_, batch)| has_it(batch));
+        let candidates = self.log.records().rev().take(batches).filter(|(_, batch)| has_it(batch));
         let in_log = candidates.flat_map(|(first, batch)| indexed_reversible(first, batch));
         // The pool comes last, because it may also have a message whose index is known from the welcome.
-        let confirmed = in_log.chain(self.only_in_welcome()).find(|(_, say)| say.id == id);
-        let (index, say) = match confirmed {
-            Some((index, say)) => (Some(index), say),
-            None => (None, self.pool.line(id)?),
+        let confirmed = in_log.chain(self.only_in_welcome()).find(|(_, record)| record.id == id);
+        let (index, record) = match confirmed {
+            Some((index, record)) => (Some(index), record),
+            None => (None, self.pool.record(id)?),
         };
 
-        let is_from_user = say.author.is_some_and(|author| author.is_user());
-        Some((line_of(index, &say)?, is_from_user))
+        let is_from_user = record.author.is_some_and(|author| author.is_user());
+        Some((line_of(index, &record)?, is_from_user))
     }
 
     /// Returns the entries that programs have appended, from an index on and at most `most`. If that index has left
@@ -160,7 +160,7 @@ impl<'a> Lookup<'a> {
             return Err(first);
         }
         // The welcome is left out, so that a program never gets entries from beyond a hole.
-        Ok(self.in_log_from(from).filter_map(|(index, say)| own_entry(index, &say)).take(most).collect())
+        Ok(self.in_log_from(from).filter_map(|(index, record)| own_entry(index, &record)).take(most).collect())
     }
 
     /// Returns the first index in memory, and those of the programs' entries from `from` on that memory has.
@@ -170,8 +170,8 @@ impl<'a> Lookup<'a> {
 
     /// Returns a copy of the confirmed history in memory, for a search on another thread.
     pub(crate) fn searchable(self) -> Searchable {
-        let in_log = self.log.lines().map(|(first, batch)| (first, batch.clone()));
-        let welcomed = self.only_in_welcome().map(|(index, say)| (index, Batch::from(say)));
+        let in_log = self.log.records().map(|(first, batch)| (first, batch.clone()));
+        let welcomed = self.only_in_welcome().map(|(index, record)| (index, Batch::from(record)));
         Searchable { first: self.log.first_in_memory(), batches: in_log.chain(welcomed).collect() }
     }
 
@@ -181,26 +181,26 @@ impl<'a> Lookup<'a> {
     }
 
     /// Returns the confirmed entries of authors from an index on, the oldest first: the log's, and then the welcome's.
-    pub(super) fn confirmed_from(self, from: Index) -> impl DoubleEndedIterator<Item = (Index, Say)> {
+    pub(super) fn confirmed_from(self, from: Index) -> impl DoubleEndedIterator<Item = (Index, LogRecord)> {
         // Splitting a batch is costly, so those that end before `from` are dropped whole.
-        let batches = self.log.lines().filter(move |(first, batch)| from.number() < first.number() + batch.count());
+        let batches = self.log.records().filter(move |(first, batch)| from.number() < first.number() + batch.count());
         let in_log = batches.flat_map(|(first, batch)| indexed_reversible(first, batch));
         in_log.chain(self.only_in_welcome()).filter(move |(index, _)| from <= *index)
     }
 
     /// Returns the unconfirmed messages, in the order in which the group is to confirm them.
     pub(crate) fn unconfirmed(self) -> Vec<Line> {
-        self.only_in_pool().filter_map(|say| line_of(None, &say)).collect()
+        self.only_in_pool().filter_map(|record| line_of(None, &record)).collect()
     }
 
     /// Returns the unconfirmed messages that are delayed: those that are overdue, and those that have waited for a
     /// quorum. The latter have a Lamport time, by which the pool orders its messages, of at most `through`.
     pub(super) fn delayed(self, through: u64, now: Timestamp) -> Vec<Line> {
         let mut delayed = Vec::new();
-        for say in self.only_in_pool() {
-            let Some(line) = line_of(None, &say) else { continue };
+        for record in self.only_in_pool() {
+            let Some(line) = line_of(None, &record) else { continue };
             let age = Duration::from_millis(now.as_millis().saturating_sub(line.message.sent_at.as_millis()));
-            if say.lamport <= through || age > OVERDUE {
+            if record.lamport <= through || age > OVERDUE {
                 delayed.push(line);
             }
         }
@@ -210,32 +210,32 @@ impl<'a> Lookup<'a> {
     /// Returns the last `most` messages. The unconfirmed ones are the latest, and confirmed ones fill the remaining
     /// room.
     fn last_lines(self, most: usize) -> Page {
-        let confirmed = self.confirmed_from(Index::FIRST).filter_map(|(index, say)| line_of(Some(index), &say));
+        let confirmed = self.confirmed_from(Index::FIRST).filter_map(|(index, record)| line_of(Some(index), &record));
         last_page(confirmed.chain(self.unconfirmed()), most)
     }
 
     /// Returns the messages from an index on, and then the unconfirmed ones, at most `most` in all.
     fn lines_from(self, from: Index, most: usize) -> Page {
-        let confirmed = self.confirmed_from(from).filter_map(|(index, say)| line_of(Some(index), &say));
+        let confirmed = self.confirmed_from(from).filter_map(|(index, record)| line_of(Some(index), &record));
         // There can be thousands of unconfirmed messages, so they are collected only for a page that reaches them.
         let unconfirmed = std::iter::once_with(|| self.unconfirmed()).flatten();
         first_page(confirmed.chain(unconfirmed), most)
     }
 
     /// Returns the confirmed entries of authors from an index on, up to the end of the log.
-    fn in_log_from(self, from: Index) -> impl Iterator<Item = (Index, Say)> {
+    fn in_log_from(self, from: Index) -> impl Iterator<Item = (Index, LogRecord)> {
         self.confirmed_from(from).take_while(move |(index, _)| index.number() <= self.log.decided())
     }
 
     /// Returns the entries of the welcome that the log does not have yet.
-    fn only_in_welcome(self) -> impl DoubleEndedIterator<Item = (Index, Say)> {
-        self.recent.ahead_of_log(self.log.decided()).map(|(index, say)| (index, say.clone()))
+    fn only_in_welcome(self) -> impl DoubleEndedIterator<Item = (Index, LogRecord)> {
+        self.recent.ahead_of_log(self.log.decided()).map(|(index, record)| (index, record.clone()))
     }
 
     /// Returns the pool without the entries to which the welcome has given an index, which would be listed twice.
-    fn only_in_pool(self) -> impl Iterator<Item = Say> {
-        let welcomed: BTreeSet<_> = self.recent.ahead_of_log(self.log.decided()).map(|(_, say)| say.id).collect();
-        self.pool.lines().filter(move |say| !welcomed.contains(&say.id))
+    fn only_in_pool(self) -> impl Iterator<Item = LogRecord> {
+        let welcomed: BTreeSet<_> = self.recent.ahead_of_log(self.log.decided()).map(|(_, record)| record.id).collect();
+        self.pool.records().filter(move |record| !welcomed.contains(&record.id))
     }
 
     /// Returns an index, or the first one in memory if that comes later.
@@ -294,7 +294,7 @@ impl Searchable {
         let start = self.batches.partition_point(|(first, batch)| first.number() + batch.count() <= from.number());
         let entries = self.batches[start..].iter().flat_map(|(first, batch)| indexed_reversible(*first, batch));
         // The first of these batches may begin before `from`.
-        entries.filter(move |(index, _)| from <= *index).filter_map(|(index, say)| line_of(Some(index), &say))
+        entries.filter(move |(index, _)| from <= *index).filter_map(|(index, record)| line_of(Some(index), &record))
     }
 }
 

@@ -28,7 +28,7 @@ pub(super) struct Quorum {
 
 /// What the application is to be told about the quorum.
 #[derive(Debug)]
-pub(super) struct Report {
+pub(super) struct QuorumNews {
     pub(super) is_held: bool,
     /// The voters that are to be named as missing.
     pub(super) missing: Vec<PeerId>,
@@ -55,13 +55,13 @@ impl Quorum {
     /// Notes the messages that have waited so far. Call it before `report`, which may record that the wait is over.
     pub(super) fn note_backlog(&mut self, pool: &Pool<PeerId>) {
         if !self.is_held {
-            self.backlog_end = pool.lines().last().map_or(0, |say| say.lamport);
+            self.backlog_end = pool.records().last().map_or(0, |record| record.lamport);
         }
     }
 
     /// Reports whether the quorum is held and who is missing, unless that only says that the quorum is still there.
-    pub(super) fn report(&mut self, report: Report, peers: &Peers, outbox: &mut Outbox) {
-        let Report { is_held, missing } = report;
+    pub(super) fn report(&mut self, report: QuorumNews, peers: &Peers, outbox: &mut Outbox) {
+        let QuorumNews { is_held, missing } = report;
         if is_held && self.is_held {
             return;
         }
@@ -80,7 +80,7 @@ impl Quorum {
         let are_all_named = self.awaiting_names.iter().all(|voter| peers.known_name(*voter).is_some());
         if !self.awaiting_names.is_empty() && are_all_named {
             let missing = std::mem::take(&mut self.awaiting_names);
-            self.report(Report { is_held: self.is_held, missing }, peers, outbox);
+            self.report(QuorumNews { is_held: self.is_held, missing }, peers, outbox);
         }
     }
 }

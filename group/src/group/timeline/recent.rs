@@ -19,7 +19,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::{Duration, Instant};
 
-use history::{Batch, Eraser, Index, Lineage, MessageId, Say, Session};
+use history::{Batch, Eraser, Index, Lineage, LogRecord, MessageId, Session};
 use overlay::PeerId;
 
 use super::tail::{Confirmed, Source, Tail};
@@ -60,10 +60,10 @@ pub(super) struct Recent {
 
 impl Recent {
     /// Creates the memory of a member whose log starts with a confirmed prefix, of which `lines` are the last.
-    pub(super) fn new(restored: Prefix, lines: Vec<(Index, Say)>) -> Self {
+    pub(super) fn new(restored: Prefix, lines: Vec<(Index, LogRecord)>) -> Self {
         let mut tail = Tail::default();
-        for (index, say) in lines {
-            tail.push(Confirmed { index, say, source: Source::Log });
+        for (index, record) in lines {
+            tail.push(Confirmed { index, record, source: Source::Log });
         }
         Self {
             tail,
@@ -79,18 +79,18 @@ impl Recent {
     }
 
     /// Replaces the last lines by those of the leader's welcome, unless this member already knows of later ones.
-    pub(super) fn adopt(&mut self, welcomed: Prefix, lines: Vec<(Index, Say)>, now: Instant) {
+    pub(super) fn adopt(&mut self, welcomed: Prefix, lines: Vec<(Index, LogRecord)>, now: Instant) {
         if welcomed.len < self.welcomed.len {
             return;
         }
         self.welcomed = welcomed;
         self.offer_at = Some(now + OFFER_AFTER);
-        self.welcome_ids = lines.iter().map(|(_, say)| say.id).collect();
+        self.welcome_ids = lines.iter().map(|(_, record)| record.id).collect();
         self.tail = Tail::default();
-        for (index, say) in lines {
+        for (index, record) in lines {
             // After a short absence, the log on the disk already has the start of the welcome.
             let source = if index.number() <= self.restored { Source::Log } else { Source::Welcome };
-            self.tail.push(Confirmed { index, say, source });
+            self.tail.push(Confirmed { index, record, source });
         }
     }
 
@@ -100,7 +100,7 @@ impl Recent {
     }
 
     /// Returns the last confirmed lines, and notes that the application is being shown them as earlier ones.
-    pub(super) fn deliver(&mut self) -> Vec<(Index, Say)> {
+    pub(super) fn deliver(&mut self) -> Vec<(Index, LogRecord)> {
         let is_restored = |line: &&Confirmed| line.source == Source::Log && line.index.number() <= self.restored;
         self.restored_shown_from = self.tail.iter().find(is_restored).map(|line| line.index);
         self.lines()
@@ -135,7 +135,12 @@ impl Recent {
     /// The log normally reports each index that it decides or takes back. An *install* is a jump without such events:
     /// the log goes on from a snapshot, or begins anew in another history. `installs` counts those, and `skipped` is
     /// the number of entries before the first one that the log has in memory.
-    pub(super) fn follow_log(&mut self, lineage: &Lineage<PeerId>, installs: u64, skipped: u64) -> Vec<(Index, Say)> {
+    pub(super) fn follow_log(
+        &mut self,
+        lineage: &Lineage<PeerId>,
+        installs: u64,
+        skipped: u64,
+    ) -> Vec<(Index, LogRecord)> {
         if self.installs >= installs {
             // This runs for every decision, and comparing is cheaper than cloning.
             if self.log_lineage != *lineage {
@@ -159,7 +164,7 @@ impl Recent {
 
     /// Forgets the part of a refuted welcome that a log of this lineage does not share. Returns the forgotten lines,
     /// the last first.
-    pub(super) fn forget_welcome(&mut self, lineage: &Lineage<PeerId>) -> Vec<(Index, Say)> {
+    pub(super) fn forget_welcome(&mut self, lineage: &Lineage<PeerId>) -> Vec<(Index, LogRecord)> {
         let welcomed = &mut self.welcomed;
         // From the fork on, the log's lines are not those that the application has seen, so they count as new.
         welcomed.len = welcomed.len.min(welcomed.lineage.shared(lineage));
@@ -169,12 +174,12 @@ impl Recent {
 
     /// Returns the lines of the welcome that a log of `decided` entries still lacks when its time is up, the last
     /// first. They are returned only once.
-    pub(super) fn poll_offer(&mut self, decided: u64, now: Instant) -> Vec<Say> {
+    pub(super) fn poll_offer(&mut self, decided: u64, now: Instant) -> Vec<LogRecord> {
         if self.offer_at.is_none_or(|at| now < at) {
             return Vec::new();
         }
         self.offer_at = None;
-        self.ahead_of_log(decided).rev().map(|(_, say)| say.clone()).collect()
+        self.ahead_of_log(decided).rev().map(|(_, record)| record.clone()).collect()
     }
 
     pub(super) fn poll_timeout(&self) -> Option<Instant> {
@@ -182,15 +187,15 @@ impl Recent {
     }
 
     /// Returns the last confirmed lines.
-    pub(super) fn lines(&self) -> Vec<(Index, Say)> {
-        self.tail.iter().map(|line| (line.index, line.say.clone())).collect()
+    pub(super) fn lines(&self) -> Vec<(Index, LogRecord)> {
+        self.tail.iter().map(|line| (line.index, line.record.clone())).collect()
     }
 
     /// Returns those of the last confirmed lines that lie within a prefix, for a welcome that describes that prefix.
     ///
     /// The log may have just switched histories, and its events may not have reached this memory yet. A newcomer that
     /// got the old lines under the new lineage would never find them refuted, and would confirm them at two indexes.
-    pub(super) fn lines_in(&self, prefix: &Prefix) -> Vec<(Index, Say)> {
+    pub(super) fn lines_in(&self, prefix: &Prefix) -> Vec<(Index, LogRecord)> {
         let is_within = |line: &&Confirmed| {
             let lineage = match line.source {
                 Source::Log => &self.log_lineage,
@@ -198,13 +203,13 @@ impl Recent {
             };
             line.index.number() <= prefix.len && lineage.agrees(&prefix.lineage, line.index.number())
         };
-        self.tail.iter().filter(is_within).map(|line| (line.index, line.say.clone())).collect()
+        self.tail.iter().filter(is_within).map(|line| (line.index, line.record.clone())).collect()
     }
 
     /// Returns the lines of the welcome that a log of `decided` entries does not have yet.
-    pub(super) fn ahead_of_log(&self, decided: u64) -> impl DoubleEndedIterator<Item = (Index, &Say)> {
+    pub(super) fn ahead_of_log(&self, decided: u64) -> impl DoubleEndedIterator<Item = (Index, &LogRecord)> {
         let is_ahead = move |line: &&Confirmed| line.source == Source::Welcome && line.index.number() > decided;
-        self.tail.iter().filter(is_ahead).map(|line| (line.index, &line.say))
+        self.tail.iter().filter(is_ahead).map(|line| (line.index, &line.record))
     }
 
     /// Returns the part of the history that was confirmed before this member joined, or before its restart.
@@ -254,7 +259,7 @@ mod tests {
         Prefix { lineage, len }
     }
 
-    fn said(place: u64) -> (Index, Say) {
+    fn said(place: u64) -> (Index, LogRecord) {
         let line = crate::body::Line {
             name: "al".parse().unwrap(),
             sent_at: crate::Timestamp::from_millis(0),
@@ -262,15 +267,18 @@ mod tests {
         };
         let body = overlay::encode(&Body::Line(line)).unwrap().into();
         let id = MessageId { session: history::Session::new(uuid::Uuid::nil()), number: place };
-        (Index::new(place).unwrap(), Say { id, lamport: place + 1, after: None, heads: Vec::new(), body, author: None })
+        (
+            Index::new(place).unwrap(),
+            LogRecord { id, lamport: place + 1, after: None, heads: Vec::new(), body, author: None },
+        )
     }
 
     #[test]
     fn the_last_hundred_lines_are_remembered_in_order_and_once() {
         let mut recent = Recent::new(prefix(Lineage::default(), 0), Vec::new());
         for place in (1..=150).chain(100..=150) {
-            let (index, say) = said(place);
-            recent.remember(index, &say.into());
+            let (index, record) = said(place);
+            recent.remember(index, &record.into());
         }
         let places: Vec<_> = recent.lines().iter().map(|(index, _)| index.number()).collect();
         assert_eq!(places, (51..=150).collect::<Vec<_>>());
@@ -282,7 +290,7 @@ mod tests {
 
     /// Returns the lineage of a log that this peer founded.
     fn founded(n: u128) -> Lineage<PeerId> {
-        Lineage::known_from(1, history::Regime::founded(PeerId::new(uuid::Uuid::from_u128(n))))
+        Lineage::known_from(1, history::HistoryId::founded(PeerId::new(uuid::Uuid::from_u128(n))))
     }
 
     #[test]

@@ -36,7 +36,7 @@ pub(super) fn load(settings: Settings, session: Session, fold: &mut Fold, now: I
             HistoryEvent::Decided { index, piece, applies, .. } => {
                 fold.decide(index, &piece, applies);
                 // `applies` is false for lines without effect, such as those that are in the log a second time.
-                if applies && let Some(lines) = piece.lines() {
+                if applies && let Some(lines) = piece.records() {
                     // The disk's list of the last lines may end before the entries that the log finds to be decided.
                     let last_listed = recent.last().map(|(last, _)| *last);
                     recent.extend(indexed(index, lines).filter(|(index, _)| last_listed < Some(*index)));

@@ -18,9 +18,9 @@ use std::collections::BTreeMap;
 use history::{Applied, Batch, History, Session};
 use overlay::PeerId;
 
-use crate::extension::is_chat;
 use crate::group::outbox::Outbox;
 use crate::group::output::Output;
+use crate::layer::is_chat;
 
 /// A copy of the unconfirmed batches on the disk that have anything but chat.
 #[derive(Clone, Debug, Default)]

@@ -7,7 +7,7 @@
 
 use std::collections::VecDeque;
 
-use history::{Batch, Eraser, Index, Say};
+use history::{Batch, Eraser, Index, LogRecord};
 
 use super::listing::indexed;
 use crate::body::Body;
@@ -37,7 +37,7 @@ pub(super) enum Source {
 #[derive(Clone, Debug)]
 pub(super) struct Confirmed {
     pub(super) index: Index,
-    pub(super) say: Say,
+    pub(super) record: LogRecord,
     pub(super) source: Source,
 }
 
@@ -62,12 +62,12 @@ impl Tail {
         if self.entries.back().is_some_and(|last| last.index >= entry.index) {
             return;
         }
-        self.bytes += entry.say.body.len();
-        self.messages += usize::from(Body::is_line(&entry.say.body));
+        self.bytes += entry.record.body.len();
+        self.messages += usize::from(Body::is_line(&entry.record.body));
         self.entries.push_back(entry);
         while self.messages > RECENT || self.entries.len() > RECENT_OF_ALL || self.bytes > RECENT_BYTES {
             let Some(oldest) = self.entries.pop_front() else { return };
-            self.subtract_from_totals(&oldest.say);
+            self.subtract_from_totals(&oldest.record);
         }
     }
 
@@ -78,8 +78,8 @@ impl Tail {
         let skipped = batch.count().saturating_sub(capacity as u64);
         let Some(kept) = batch.numbered(batch.numbers().start + skipped..u64::MAX) else { return };
         let Some(first_kept) = Index::new(first.number() + skipped) else { return };
-        for (index, say) in indexed(first_kept, &kept) {
-            self.push(Confirmed { index, say, source: Source::Log });
+        for (index, record) in indexed(first_kept, &kept) {
+            self.push(Confirmed { index, record, source: Source::Log });
         }
     }
 
@@ -96,29 +96,29 @@ impl Tail {
     /// stand here.
     pub(super) fn erase(&mut self, eraser: &dyn Eraser) {
         // The eraser recognises a repeat by the annotation before it, so it gets whole batches.
-        let batches = Batch::gather(self.entries.iter().map(|entry| entry.say.clone()));
+        let batches = Batch::gather(self.entries.iter().map(|entry| entry.record.clone()));
         let erased = batches.iter().filter_map(|lines| lines.erased(eraser, || None)).flatten();
         for lines in erased {
-            for say in lines.lines() {
-                if let Some(entry) = self.entries.iter_mut().find(|entry| entry.say.id == say.id) {
-                    self.bytes = self.bytes - entry.say.body.len() + say.body.len();
-                    entry.say = say;
+            for record in lines.records() {
+                if let Some(entry) = self.entries.iter_mut().find(|entry| entry.record.id == record.id) {
+                    self.bytes = self.bytes - entry.record.body.len() + record.body.len();
+                    entry.record = record;
                 }
             }
         }
     }
 
     /// Removes the entries that match, and returns them, the last first.
-    pub(super) fn remove(&mut self, matches: impl Fn(&Confirmed) -> bool) -> Vec<(Index, Say)> {
+    pub(super) fn remove(&mut self, matches: impl Fn(&Confirmed) -> bool) -> Vec<(Index, LogRecord)> {
         let matching = self.entries.iter().rev().filter(|entry| matches(entry));
-        let removed: Vec<_> = matching.map(|entry| (entry.index, entry.say.clone())).collect();
+        let removed: Vec<_> = matching.map(|entry| (entry.index, entry.record.clone())).collect();
         self.entries.retain(|entry| !matches(entry));
-        removed.iter().for_each(|(_, say)| self.subtract_from_totals(say));
+        removed.iter().for_each(|(_, record)| self.subtract_from_totals(record));
         removed
     }
 
-    fn subtract_from_totals(&mut self, say: &Say) {
-        self.bytes -= say.body.len();
-        self.messages -= usize::from(Body::is_line(&say.body));
+    fn subtract_from_totals(&mut self, record: &LogRecord) {
+        self.bytes -= record.body.len();
+        self.messages -= usize::from(Body::is_line(&record.body));
     }
 }

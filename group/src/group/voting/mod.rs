@@ -231,7 +231,7 @@ impl Voting {
         if self.awaited.is_empty() || !applies {
             return;
         }
-        for id in piece.lines().into_iter().flat_map(Batch::ids) {
+        for id in piece.records().into_iter().flat_map(Batch::ids) {
             if let Some(awaited) = self.awaited.remove(&id) {
                 cx.outbox.push(self.answer(id, awaited));
             }

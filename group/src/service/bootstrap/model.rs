@@ -1,17 +1,18 @@
 //! A model checker for the founding of a group with three fixed voters, which shows that at most one group is founded.
 //!
-//! Hosts a, b and c start *blank*, and each lists the addresses of all three. Each *pledges* itself on disk to a
-//! *charter*, the ids of the three founders, and *seals* that once it has heard the same pledge from the other two. A
-//! member's *stance* is how far it has come: blank, pledged or sealed. The danger is that a's disk is wiped, so that it
-//! comes back blank under a new id, and seals a second charter with the help of outdated messages.
+//! Hosts a, b and c start *blank*, and each lists the addresses of all three. Each *votes* itself on disk to a
+//! *initial configuration*, the ids of the three founders, and *seals* that once it has heard the same vote from the
+//! other two. A member's *bootstrap state* is how far it has come: blank, voted or sealed. The danger is that a's disk
+//! is wiped, so that it comes back blank under a new id, and seals a second initial configuration with the help of
+//! outdated messages.
 //!
 //! The state is only what each disk holds and has ever held. The model has no network. Instead, a step gives the
 //! production [`Bootstrap`] any view that the past allows: for each address any id that has ever been there, and any
-//! stance that such an id has ever had. That covers lost, late and repeated messages and restarts, with far fewer
-//! states.
+//! bootstrap state that such an id has ever had. That covers lost, late and repeated messages and restarts, with far
+//! fewer states.
 //!
-//! The protocol assumes that one host keeps its disk, and that no disk forgets a pledge. The last test breaks each
-//! assumption in turn, to show that it is needed and that the checker can find a second group at all.
+//! The protocol assumes that one host keeps its disk, and that no disk forgets a bootstrap vote. The last test breaks
+//! each assumption in turn, to show that it is needed and that the checker can find a second group at all.
 
 use std::collections::BTreeSet;
 
@@ -19,7 +20,7 @@ use overlay::{Address, PeerId};
 use stateright::{Checker as _, HasDiscoveries, Model, Property};
 use uuid::Uuid;
 
-use super::{Bootstrap, Stance};
+use super::{Bootstrap, BootstrapState};
 use crate::service::Obstacle;
 
 /// This must hold in every state.
@@ -33,7 +34,7 @@ const REJOINED: &str = "a wiped member adopts the charter without being a founde
 struct Founding {
     /// How often the disk of each address may be wiped.
     wipes: [usize; 3],
-    /// True for a faulty disk, which may lose a pledge that the others have heard of.
+    /// True for a faulty disk, which may lose a bootstrap vote that the others have heard of.
     forgets: bool,
 }
 
@@ -43,21 +44,21 @@ type Machine = Vec<Member>;
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct Member {
     id: PeerId,
-    disk: Stance,
-    /// Each stance that it has had. The report of any of them may still be on its way.
-    told: Vec<Stance>,
+    disk: BootstrapState,
+    /// Each bootstrap state that it has had. The report of any of them may still be on its way.
+    told: Vec<BootstrapState>,
 }
 
 #[derive(Clone, PartialEq, Debug)]
 enum Step {
-    /// The member at this address stores a stance.
-    Store(usize, Stance),
+    /// The member at this address stores a bootstrap state.
+    Store(usize, BootstrapState),
     /// The disk at this address is wiped, and a blank member with a new id starts there.
     Wipe(usize),
 }
 
-fn blank() -> Stance {
-    Stance::Blank(3.try_into().unwrap())
+fn blank() -> BootstrapState {
+    BootstrapState::Blank(3.try_into().unwrap())
 }
 
 /// Returns the blank member that starts at an address after `generation` wipes.
@@ -73,8 +74,8 @@ fn member(address: usize, generation: usize) -> Member {
 struct Belief<'a> {
     /// The id to which the address has led.
     id: Option<PeerId>,
-    /// A stance that was reported from there, with the id of its sender.
-    report: Option<(PeerId, &'a Stance)>,
+    /// A bootstrap state that was reported from there, with the id of its sender.
+    report: Option<(PeerId, &'a BootstrapState)>,
 }
 
 /// Returns everything that a member could believe about a machine.
@@ -82,29 +83,38 @@ fn beliefs(machine: &Machine) -> Vec<Belief<'_>> {
     let mut beliefs = Vec::new();
     for id in machine.iter().map(|member| Some(member.id)).chain([None]) {
         for sender in machine {
-            beliefs.extend(sender.told.iter().map(|stance| Belief { id, report: Some((sender.id, stance)) }));
+            beliefs.extend(
+                sender.told.iter().map(|bootstrap_state| Belief { id, report: Some((sender.id, bootstrap_state)) }),
+            );
         }
         beliefs.push(Belief { id, report: None });
     }
     beliefs
 }
 
-/// Returns the stance that the production code stores when it believes this about the two other addresses, if any.
-fn next_stance(me: &Member, left: &Belief<'_>, right: &Belief<'_>, address: &Address) -> Option<Stance> {
+/// Returns the bootstrap state that the production code stores when it believes this about the two other addresses, if
+/// any.
+fn next_bootstrap_state(
+    me: &Member,
+    left: &Belief<'_>,
+    right: &Belief<'_>,
+    address: &Address,
+) -> Option<BootstrapState> {
     let mut bootstrap = Bootstrap::new(me.id, me.disk.clone());
-    // Safety must not depend on a timer, so the member adopts a charter without waiting for further answers.
+    // Safety must not depend on a timer, so the member adopts an initial configuration without waiting for further
+    // answers.
     bootstrap.stop_waiting();
     bootstrap.handle_listed([Some(me.id), left.id, right.id].map(|id| (address.clone(), id)).into());
-    for (id, stance) in [left.report, right.report].into_iter().flatten() {
-        bootstrap.handle_report(id, stance.clone());
+    for (id, bootstrap_state) in [left.report, right.report].into_iter().flatten() {
+        bootstrap.handle_report(id, bootstrap_state.clone());
     }
-    let stance = bootstrap.poll_store()?;
+    let bootstrap_state = bootstrap.poll_store()?;
     // The write is under way here, which the model's states do not show, so two rules about that time are asserted.
     let warns = bootstrap.obstacle().is_some_and(|diagnosis| matches!(diagnosis.obstacle, Obstacle::Interrupted(_)));
-    assert!(!(stance.sealed().is_some() && warns), "a complete founding is called interrupted");
-    assert_eq!(bootstrap.stance(), &me.disk, "a stance is told before it is on disk");
+    assert!(!(bootstrap_state.sealed().is_some() && warns), "a complete founding is called interrupted");
+    assert_eq!(bootstrap.bootstrap_state(), &me.disk, "a stance is told before it is on disk");
     bootstrap.handle_stored();
-    Some(bootstrap.stance().clone())
+    Some(bootstrap.bootstrap_state().clone())
 }
 
 impl Model for Founding {
@@ -128,9 +138,11 @@ impl Model for Founding {
             }
             let rights = beliefs(&machines[(at + 2) % 3]);
             for left in beliefs(&machines[(at + 1) % 3]) {
-                for stance in rights.iter().filter_map(|right| next_stance(me, &left, right, &address)) {
+                for bootstrap_state in
+                    rights.iter().filter_map(|right| next_bootstrap_state(me, &left, right, &address))
+                {
                     // Many beliefs lead to the same step.
-                    let step = Step::Store(at, stance);
+                    let step = Step::Store(at, bootstrap_state);
                     if !steps.contains(&step) {
                         steps.push(step);
                     }
@@ -143,12 +155,12 @@ impl Model for Founding {
         let mut machines = machines.clone();
         match step {
             Step::Wipe(at) => machines[at].push(member(at, machines[at].len())),
-            Step::Store(at, stance) => {
+            Step::Store(at, bootstrap_state) => {
                 let me = machines[at].last_mut()?;
-                if !me.told.contains(&stance) {
-                    me.told.push(stance.clone());
+                if !me.told.contains(&bootstrap_state) {
+                    me.told.push(bootstrap_state.clone());
                 }
-                me.disk = stance;
+                me.disk = bootstrap_state;
             }
         }
         Some(machines)
@@ -159,22 +171,21 @@ impl Model for Founding {
             Property::<Self>::always(SINGLE_FOUNDATION, |_, machines| {
                 // Members that were wiped since count too, because their group has existed.
                 let sealed = machines.iter().flatten().filter_map(|member| member.disk.sealed());
-                sealed.map(|charter| charter.founders()).collect::<BTreeSet<_>>().len() <= 1
+                sealed.map(|initial_config| initial_config.founders()).collect::<BTreeSet<_>>().len() <= 1
             }),
             Property::<Self>::sometimes(FOUNDED, |_, machines| {
                 machines.iter().all(|machine| machine[0].disk.sealed().is_some())
             }),
             Property::<Self>::sometimes(REJOINED, |_, machines| {
-                machines
-                    .iter()
-                    .flatten()
-                    .any(|member| member.disk.sealed().is_some_and(|charter| !charter.founders().contains(&member.id)))
+                machines.iter().flatten().any(|member| {
+                    member.disk.sealed().is_some_and(|initial_config| !initial_config.founders().contains(&member.id))
+                })
             }),
         ]
     }
 }
 
-/// Returns true if some order of steps seals two different charters.
+/// Returns true if some order of steps seals two different initial configurations.
 fn founds_twice(model: Founding) -> bool {
     model
         .checker()
@@ -198,7 +209,7 @@ fn one_kept_disk_is_enough_when_another_is_wiped_twice() {
 
 #[test]
 #[ignore = "it is slow; `scripts/check simulation` runs it"]
-fn the_checker_finds_the_second_history_once_all_disks_are_wiped_or_one_forgets_its_pledge() {
+fn the_checker_finds_the_second_history_once_all_disks_are_wiped_or_one_forgets_its_vote() {
     assert!(founds_twice(Founding { wipes: [1, 1, 1], forgets: false }));
     assert!(founds_twice(Founding { wipes: [0, 1, 1], forgets: true }));
 }

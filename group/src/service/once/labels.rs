@@ -16,7 +16,7 @@ use history::{MessageId, Session};
 use serde::{Deserialize, Serialize};
 
 use super::{Run, RunKey, RunName, RunState};
-use crate::extension::{self, TAG_LABEL};
+use crate::layer::{self, TAG_LABEL};
 
 /// An entry of the log that gives the text of a claim's key.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -38,16 +38,16 @@ pub(crate) struct Labels {
 
 impl Label {
     pub(crate) fn is_label(body: &[u8]) -> bool {
-        matches!(extension::annotation(body), Some((TAG_LABEL, _)))
+        matches!(layer::annotation(body), Some((TAG_LABEL, _)))
     }
 
     pub(crate) fn read(body: &[u8]) -> Option<Self> {
-        let (TAG_LABEL, content) = extension::annotation(body)? else { return None };
+        let (TAG_LABEL, content) = layer::annotation(body)? else { return None };
         overlay::decode(content).ok()
     }
 
     pub(crate) fn to_body(&self) -> Bytes {
-        extension::annotation_body(TAG_LABEL, &overlay::encode(self).expect("a key fits a message"))
+        layer::annotation_body(TAG_LABEL, &overlay::encode(self).expect("a key fits a message"))
     }
 }
 

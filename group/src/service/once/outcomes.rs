@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 
 use super::name::Family;
 use super::{FamilyName, Run, RunKey, RunName, RunState};
-use crate::extension::{self, TAG_OUTCOME};
+use crate::layer::{self, TAG_OUTCOME};
 use crate::timestamp::Timestamp;
 
 /// The most bytes of a failed run's output that are kept.
@@ -100,16 +100,16 @@ impl Outcome {
     }
 
     pub(crate) fn is_outcome(body: &[u8]) -> bool {
-        matches!(extension::annotation(body), Some((TAG_OUTCOME, _)))
+        matches!(layer::annotation(body), Some((TAG_OUTCOME, _)))
     }
 
     pub(crate) fn read(body: &[u8]) -> Option<Self> {
-        let (TAG_OUTCOME, content) = extension::annotation(body)? else { return None };
+        let (TAG_OUTCOME, content) = layer::annotation(body)? else { return None };
         overlay::decode(content).ok()
     }
 
     pub(crate) fn to_body(&self) -> Bytes {
-        extension::annotation_body(TAG_OUTCOME, &overlay::encode(self).expect("2 KiB fit a message"))
+        layer::annotation_body(TAG_OUTCOME, &overlay::encode(self).expect("2 KiB fit a message"))
     }
 }
 

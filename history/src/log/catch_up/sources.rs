@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use crate::Regime;
+use crate::HistoryId;
 use crate::log::entry::Peer;
 use crate::log::limits::TAKEOVER_TIMEOUT;
 use crate::log::peers::Peers;
@@ -42,10 +42,10 @@ impl<P: Peer> Sources<P> {
 
     /// Rules out a peer that has only a snapshot at `index`. If it was the last, and another has offered an earlier
     /// snapshot, that one is asked again.
-    pub(crate) fn handle_offer(&mut self, from: P, index: u64, regime: Regime<P>, peers: &Peers<P>) {
+    pub(crate) fn handle_offer(&mut self, from: P, index: u64, history_id: HistoryId<P>, peers: &Peers<P>) {
         self.rule_out(from);
         match self.earliest.filter(|(earliest, peer)| *earliest < index && *peer != from) {
-            Some((_, best)) if self.candidates(regime, peers).next().is_none() => {
+            Some((_, best)) if self.candidates(history_id, peers).next().is_none() => {
                 self.lacking.remove(&best);
             }
             Some(_) => {}
@@ -54,22 +54,22 @@ impl<P: Peer> Sources<P> {
     }
 
     /// Returns the peer to ask next. They take turns, so that a silent one does not hide the others.
-    pub(crate) fn next(&mut self, regime: Regime<P>, peers: &Peers<P>) -> Option<P> {
-        let later = self.candidates(regime, peers).find(|peer| Some(*peer) > self.asked);
-        self.asked = later.or_else(|| self.candidates(regime, peers).next());
+    pub(crate) fn next(&mut self, history_id: HistoryId<P>, peers: &Peers<P>) -> Option<P> {
+        let later = self.candidates(history_id, peers).find(|peer| Some(*peer) > self.asked);
+        self.asked = later.or_else(|| self.candidates(history_id, peers).next());
         self.asked
     }
 
     /// Returns true once there is nobody left to ask, and no member whose link may still be coming up.
-    pub(crate) fn is_exhausted(&mut self, regime: Regime<P>, peers: &Peers<P>, now: Instant) -> bool {
-        let awaits_disk = self.candidates(regime, peers).any(|peer| peers.has_durable_state(peer));
+    pub(crate) fn is_exhausted(&mut self, history_id: HistoryId<P>, peers: &Peers<P>, now: Instant) -> bool {
+        let awaits_disk = self.candidates(history_id, peers).any(|peer| peers.has_durable_state(peer));
         self.timeout = if awaits_disk { DISK_TIMEOUT } else { SEARCH_TIMEOUT };
         let is_heard = |peer: &P| *peer == peers.me() || peers.statuses().get(*peer).is_some();
         let knows_all = peers.members().ranked().iter().all(is_heard) || self.began + TAKEOVER_TIMEOUT <= now;
-        knows_all && self.candidates(regime, peers).next().is_none() || self.began + self.timeout <= now
+        knows_all && self.candidates(history_id, peers).next().is_none() || self.began + self.timeout <= now
     }
 
-    fn candidates(&self, regime: Regime<P>, peers: &Peers<P>) -> impl Iterator<Item = P> {
-        peers.statuses().members(regime).filter(|peer| !self.lacking.contains(peer))
+    fn candidates(&self, history_id: HistoryId<P>, peers: &Peers<P>) -> impl Iterator<Item = P> {
+        peers.statuses().members(history_id).filter(|peer| !self.lacking.contains(peer))
     }
 }

@@ -33,7 +33,7 @@ impl<P: Peer> Speeds<P> {
     pub(super) fn note(&mut self, peer: P, weight: usize, asked_at: Instant, clock: Clock) {
         let took = clock.now.saturating_duration_since(asked_at);
         let before = self.0.get(&peer).map_or(0, |sample| sample.weight);
-        let is_ramping_up = weight > before + before / 2 && took < clock.patience / 2;
+        let is_ramping_up = weight > before + before / 2 && took < clock.timeout / 2;
         let bytes_per_second = weight as u128 * 1_000_000 / took.as_micros().max(1);
         self.0.insert(peer, Sample { weight, bytes_per_second, is_ramping_up, at: clock.now });
     }

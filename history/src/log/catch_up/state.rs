@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use bytes::Bytes;
 
-use crate::Regime;
+use crate::HistoryId;
 use crate::log::catch_up::sources::Sources;
 use crate::log::catch_up::speeds::Speeds;
 use crate::log::clock::Clock;
@@ -16,7 +16,7 @@ use crate::log::peers::Peers;
 
 /// How many times longer than usual a log that is far behind waits for a batch. Its link is probably full, and asking
 /// again too soon would bring the batch twice.
-const PATIENCE_WHILE_BEHIND: u32 = 4;
+const TIMEOUTS_WHILE_BEHIND: u32 = 4;
 
 /// The entries under way from other peers.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -52,7 +52,7 @@ pub(super) struct Fetching<P> {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct PartialSnapshot<P> {
     pub(super) peer: P,
-    pub(super) regime: Regime<P>,
+    pub(super) history_id: HistoryId<P>,
     pub(super) index: u64,
     pub(super) rows: Vec<SessionRow>,
     pub(super) floor: u64,
@@ -78,7 +78,7 @@ impl<P: Peer> CatchUp<P> {
         if self.is_behind() != is_behind {
             self.speeds = is_behind.then(Speeds::new);
             self.goal = 0;
-            self.awaits_sync_until = (!is_behind).then(|| clock.now + clock.patience);
+            self.awaits_sync_until = (!is_behind).then(|| clock.now + clock.timeout);
         }
     }
 
@@ -103,7 +103,7 @@ impl<P: Peer> CatchUp<P> {
         let is_behind = self.is_behind();
         let Some(fetching) = self.fetching.as_mut().filter(|it| is_behind && it.peer == from) else { return };
         match message {
-            LogMessage::Beat(_) if fetching.idle_since.is_some_and(|since| since + clock.patience <= clock.now) => {
+            LogMessage::Beat(_) if fetching.idle_since.is_some_and(|since| since + clock.timeout <= clock.now) => {
                 self.end_fetch(from, 0, clock);
             }
             LogMessage::Beat(_) => _ = fetching.idle_since.get_or_insert(clock.now),
@@ -135,9 +135,9 @@ impl<P: Peer> CatchUp<P> {
         self.switch = None;
     }
 
-    /// Ends a history switch if it began in another history than `regime`, the present one.
-    pub(crate) fn review(&mut self, regime: Option<Regime<P>>) {
-        self.switch.take_if(|switch| switch.origin() != regime);
+    /// Ends a history switch if it began in another history than `history_id`, the present one.
+    pub(crate) fn review(&mut self, history_id: Option<HistoryId<P>>) {
+        self.switch.take_if(|switch| switch.origin() != history_id);
     }
 
     pub(crate) fn seeks_source(&self, decided: u64, now: Instant) -> bool {
@@ -164,8 +164,8 @@ impl<P: Peer> CatchUp<P> {
 
     /// Returns true if it is too early for another fetch.
     pub(super) fn is_waiting(&self, clock: Clock) -> bool {
-        let patience = if self.is_behind() { clock.patience * PATIENCE_WHILE_BEHIND } else { clock.patience };
-        self.fetching.as_ref().is_some_and(|fetching| clock.now < fetching.since + patience)
-            || self.writing_since.is_some_and(|since| clock.now < since + clock.patience)
+        let timeout = if self.is_behind() { clock.timeout * TIMEOUTS_WHILE_BEHIND } else { clock.timeout };
+        self.fetching.as_ref().is_some_and(|fetching| clock.now < fetching.since + timeout)
+            || self.writing_since.is_some_and(|since| clock.now < since + clock.timeout)
     }
 }

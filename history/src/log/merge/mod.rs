@@ -1,7 +1,7 @@
 //! Competing histories: how they arise, and how they become one again.
 //!
-//! Paxos gives agreement within one *history*, whose id is a [`Regime`](crate::Regime). A second one arises when groups
-//! are founded apart, or when a [`takeover`] forks the log without a quorum:
+//! Paxos gives agreement within one *history*, whose id is a [`HistoryId`](crate::HistoryId). A second one arises when
+//! groups are founded apart, or when a [`takeover`] forks the log without a quorum:
 //!
 //! ```text
 //! index       1  2  3  4  5  6

@@ -11,7 +11,7 @@
 
 use std::time::Instant;
 
-use crate::Regime;
+use crate::HistoryId;
 use crate::log::Peer;
 use crate::log::clock::Clock;
 use crate::log::limits::TAKEOVER_TIMEOUT;
@@ -36,7 +36,7 @@ fn to_adopt<P: Peer>(peers: &Peers<P>, replica: &Replica<P>) -> Option<HistorySo
     let with_used_disk = peers.disks().iter().filter(|(_, disk)| disk.is_used).map(|(peer, _)| *peer);
     let sources = with_used_disk
         .filter(|peer| statuses.is_elsewhere(*peer, replica.decided_history()))
-        .filter_map(|peer| Some(HistorySource { history: statuses.get(peer)?.regime()?, peer }));
+        .filter_map(|peer| Some(HistorySource { history: statuses.get(peer)?.history_id()?, peer }));
     // The leader's history is the likeliest to last, and after it the one with the most members.
     sources.max_by_key(|source| (peers.leader() == Some(source.peer), statuses.members(source.history).count()))
 }
@@ -61,7 +61,7 @@ pub(crate) fn switch_target<P: Peer>(peers: &Peers<P>, replica: &Replica<P>, now
 /// | the elected leader has shown another history | no |
 /// | no leader has shown a history | if nothing is decided here, or this peer has neither voted nor promised |
 /// | the same, with fixed voters | also if this peer has neither a seat nor an accepted log |
-pub(crate) fn may_enter<P: Peer>(peers: &Peers<P>, history: Regime<P>, replica: &Replica<P>) -> bool {
+pub(crate) fn may_enter<P: Peer>(peers: &Peers<P>, history: HistoryId<P>, replica: &Replica<P>) -> bool {
     if replica.accepted_history() == Some(history) {
         return true;
     }
@@ -71,16 +71,16 @@ pub(crate) fn may_enter<P: Peer>(peers: &Peers<P>, history: Regime<P>, replica: 
     let is_newcomer =
         || peers.founders.is_some() && acceptor.accepted().is_none() && !replica.live_voters().contains(&peers.me());
     match peers.view() {
-        Some(view) if view.regime == Some(history) => view.sure || !has_voted,
-        Some(view) if view.regime.is_some() => false,
+        Some(view) if view.history_id == Some(history) => view.sure || !has_voted,
+        Some(view) if view.history_id.is_some() => false,
         _ => replica.decided_history().is_none() || (!has_voted && acceptor.promised().is_none()) || is_newcomer(),
     }
 }
 
 /// Returns true if this peer may give up its own history for `history`. The elected leader must have shown that it is
 /// sure of that one, unless this peer has only an unused log to lose, or [`rejoins`] it.
-pub(crate) fn may_switch<P: Peer>(peers: &Peers<P>, history: Regime<P>, replica: &Replica<P>, now: Instant) -> bool {
-    let has_sure_leader = peers.view().is_some_and(|view| view.sure && view.regime == Some(history));
+pub(crate) fn may_switch<P: Peer>(peers: &Peers<P>, history: HistoryId<P>, replica: &Replica<P>, now: Instant) -> bool {
+    let has_sure_leader = peers.view().is_some_and(|view| view.sure && view.history_id == Some(history));
     let is_adoption = to_adopt(peers, replica).is_some_and(|stored| stored.history == history);
     // A leader that has not met the successor yet can be sure of a history that was given up.
     let is_current = || peers.successor(Some(history), replica).is_none();
@@ -91,11 +91,11 @@ pub(crate) fn may_switch<P: Peer>(peers: &Peers<P>, history: Regime<P>, replica:
 
 /// Returns true if this peer voted for the leader's takeover, and then followed the history before it. The leader may
 /// need that vote to become sure.
-fn rejoins<P: Peer>(peers: &Peers<P>, history: Regime<P>, replica: &Replica<P>) -> bool {
+fn rejoins<P: Peer>(peers: &Peers<P>, history: HistoryId<P>, replica: &Replica<P>) -> bool {
     let acceptor = replica.acceptor();
     let has_set_aside = !acceptor.is_aligned() && replica.accepted_history() == Some(history);
     let config = peers.leader().and_then(|leader| peers.statuses().get(leader)?.config.as_ref());
-    let has_abandoned = acceptor.abandoned().is_some_and(|ballot| history.unstamped() <= ballot.regime.unstamped())
+    let has_abandoned = acceptor.abandoned().is_some_and(|ballot| history.unstamped() <= ballot.history_id.unstamped())
         && config.is_some_and(|config| config.voters.contains(&peers.me()));
     (has_set_aside || has_abandoned)
         && peers.leader_history() == Some(history)
@@ -138,7 +138,7 @@ fn awaits_voters<P: Peer>(peers: &Peers<P>, replica: &Replica<P>) -> bool {
 /// Returns true if a leader knows of no reachable history that the group prefers to its own. `best` is the preferred one.
 pub(crate) fn is_unrivalled<P: Peer>(
     peers: &Peers<P>,
-    best: Option<Regime<P>>,
+    best: Option<HistoryId<P>>,
     replica: &Replica<P>,
     clock: Clock,
 ) -> bool {

@@ -11,7 +11,7 @@
 
 use std::time::Instant;
 
-use crate::Regime;
+use crate::HistoryId;
 use crate::log::clock::Clock;
 use crate::log::effects::{Effects, Review};
 use crate::log::entry::Peer;
@@ -28,7 +28,7 @@ pub(crate) struct Preference<P> {
     review_at: Option<Instant>,
     announced: Announcement<P>,
     /// The preferred history, or `None` if no history has a quorum in reach.
-    best: Option<Regime<P>>,
+    best: Option<HistoryId<P>>,
     /// True if this peer knows of no history that the group prefers to its own.
     stands: bool,
     last_handover: Option<Handover<P>>,
@@ -37,7 +37,7 @@ pub(crate) struct Preference<P> {
 /// The parts of this peer's status whose change all reachable peers must hear of, since it can alter their preference.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 struct Announcement<P> {
-    history: Option<Regime<P>>,
+    history: Option<HistoryId<P>>,
     /// True if this peer has abandoned a log, and has accepted none of `history`: its promise may not count (rule 3).
     may_not_count: bool,
 }
@@ -45,7 +45,7 @@ struct Announcement<P> {
 /// A request that a member of another history should lead.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 struct Handover<P> {
-    history: Regime<P>,
+    history: HistoryId<P>,
     to: P,
     at: Instant,
 }
@@ -62,7 +62,7 @@ impl<P: Peer> Preference<P> {
     }
 
     /// Returns the preferred history, or `None` if no history has a quorum in reach.
-    pub(crate) fn best(&self) -> Option<Regime<P>> {
+    pub(crate) fn best(&self) -> Option<HistoryId<P>> {
         self.best
     }
 
@@ -159,7 +159,7 @@ impl<P: Peer> Preference<P> {
 }
 
 /// Returns the member of a history that should lead, given the one that was `asked` last.
-fn heir<P: Peer>(history: Regime<P>, asked: Option<P>, peers: &Peers<P>) -> Option<P> {
+fn heir<P: Peer>(history: HistoryId<P>, asked: Option<P>, peers: &Peers<P>) -> Option<P> {
     let members: Vec<P> = peers.statuses().members(history).collect();
     let mut heirs = peers.members().in_rank(&members);
     if peers.founders.is_some() {

@@ -11,7 +11,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::Regime;
+use crate::HistoryId;
 use crate::log::merge::takeover::Attempt;
 use crate::log::peers::Peers;
 use crate::log::replica::Replica;
@@ -29,11 +29,16 @@ pub(crate) struct Kinship {
 
 impl Kinship {
     pub(crate) fn with<P: Peer>(leader: &Prepare<P>, own: &Replica<P>) -> Self {
-        let is_known =
-            |history: Option<Regime<P>>| history.is_some() && [leader.chain, leader.regime].contains(&history);
+        let is_known = |history: Option<HistoryId<P>>| {
+            history.is_some() && [leader.decided_history, leader.history_id].contains(&history)
+        };
         let shares_prefix = is_known(own.decided_history());
         let accepted = own.accepted_history();
-        Self { shares_prefix, shares_log: leader.regime == accepted, is_related: shares_prefix || is_known(accepted) }
+        Self {
+            shares_prefix,
+            shares_log: leader.history_id == accepted,
+            is_related: shares_prefix || is_known(accepted),
+        }
     }
 }
 
@@ -63,7 +68,7 @@ pub(crate) fn candidates<P: Peer>(
     let rank = |candidate: &Candidate<'_, P>| (candidate.promise.rank(), candidate.peer == me);
     let mut by_history = BTreeMap::new();
     for (peer, promise) in promises {
-        if let Some(history) = promise.regime
+        if let Some(history) = promise.history_id
             && !promise.withheld
         {
             let candidate = Candidate { peer: *peer, promise };
@@ -97,9 +102,9 @@ pub(crate) fn candidates<P: Peer>(
 pub(crate) fn is_eligible<P: Peer>(log: LogToLead<'_, P>, own: &Replica<P>) -> bool {
     match log {
         LogToLead::Own => !has_failed_takeover(own),
-        LogToLead::Promised(log) if log.regime == own.accepted_history() && has_failed_takeover(own) => false,
+        LogToLead::Promised(log) if log.history_id == own.accepted_history() && has_failed_takeover(own) => false,
         LogToLead::Promised(log) if log.accepted.is_none() => true,
-        LogToLead::Promised(log) if own.is_of(log.regime) => true,
+        LogToLead::Promised(log) if own.is_of(log.history_id) => true,
         LogToLead::Promised(log) => forks_after_prefix(log, own),
     }
 }
@@ -127,21 +132,25 @@ fn forks_after_prefix<P: Peer>(promise: &Promise<P>, own: &Replica<P>) -> bool {
 /// | has none, and its abandoned ballot is not below | no | it may have dropped a chosen entry that `greatest` lacks |
 pub(crate) fn counted<P: Peer>(promises: &BTreeMap<P, Promise<P>>, greatest: &Promise<P>) -> BTreeSet<P> {
     let counts = |promise: &Promise<P>| {
-        let has_log_of_history = promise.regime == greatest.regime && promise.accepted.is_some();
-        if has_log_of_history { !promise.withheld } else { promise.left.is_none() || promise.left < greatest.accepted }
+        let has_log_of_history = promise.history_id == greatest.history_id && promise.accepted.is_some();
+        if has_log_of_history {
+            !promise.withheld
+        } else {
+            promise.abandoned.is_none() || promise.abandoned < greatest.accepted
+        }
     };
     promises.iter().filter(|(_, promise)| counts(promise)).map(|(peer, _)| *peer).collect()
 }
 
 /// Returns the peers with newer logs. A leader asks them even if they have no vote, because their ballot can validate
 /// the promise of a voter that has abandoned its log.
-pub(crate) fn witnesses<P: Peer>(own: &Replica<P>, peers: &Peers<P>) -> impl Iterator<Item = P> {
+pub(crate) fn holders_of_later_logs<P: Peer>(own: &Replica<P>, peers: &Peers<P>) -> impl Iterator<Item = P> {
     peers.statuses().accepted_beyond(own.history(), own.accepted_here())
 }
 
 /// Returns true if a promised log belongs to another history than the accepted log here.
 pub(crate) fn is_foreign<P: Peer>(promise: &Promise<P>, own: &Replica<P>) -> bool {
-    promise.accepted.is_some() && promise.regime != own.accepted_history()
+    promise.accepted.is_some() && promise.history_id != own.accepted_history()
 }
 
 /// Returns the last takeover among the promised entries.
@@ -150,13 +159,13 @@ pub(crate) fn fork_of<P: Peer>(promise: &Promise<P>) -> Option<Fork<P>> {
 }
 
 /// Returns the history of a promiser's prefix, if this peer can learn further decided entries from it.
-pub(crate) fn longer_prefix<P: Peer>(promise: &Promise<P>, own: &Replica<P>) -> Option<Regime<P>> {
-    let is_related = !promise.withheld && own.is_of(promise.chain);
-    if is_related && own.decided() < promise.decided { promise.chain } else { None }
+pub(crate) fn longer_prefix<P: Peer>(promise: &Promise<P>, own: &Replica<P>) -> Option<HistoryId<P>> {
+    let is_related = !promise.withheld && own.is_of(promise.decided_history);
+    if is_related && own.decided() < promise.decided { promise.decided_history } else { None }
 }
 
 /// Returns true if the accepted log has a takeover at whose fork point something else was decided.
 pub(crate) fn has_failed_takeover<P: Peer>(own: &Replica<P>) -> bool {
     let mut forks = own.acceptor().configs().values().filter_map(|config| config.fork);
-    forks.any(|fork| fork.index < own.decided() && own.prefix().lineage().at(fork.index + 1) != Some(fork.regime))
+    forks.any(|fork| fork.index < own.decided() && own.prefix().lineage().at(fork.index + 1) != Some(fork.history_id))
 }

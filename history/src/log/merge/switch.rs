@@ -23,9 +23,9 @@ mod tests;
 use search::{Finding, Search};
 use suffix::Suffix;
 
-use crate::Regime;
+use crate::HistoryId;
 use crate::log::entry::{Peer, RunningHash};
-use crate::log::message::{Lesson, Snapshot};
+use crate::log::message::{CatchUpBatch, Snapshot};
 use crate::log::peers::HistorySource;
 use crate::log::replica::histories::Replacement;
 use crate::log::replica::prefix::Prefix;
@@ -34,7 +34,7 @@ use crate::log::replica::prefix::Prefix;
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct HistorySwitch<P> {
     /// The history to give up. What the switch has found is void once the own log is in another.
-    origin: Option<Regime<P>>,
+    origin: Option<HistoryId<P>>,
     /// The history to adopt, and the peer to ask.
     target: HistorySource<P>,
     phase: Phase<P>,
@@ -75,11 +75,11 @@ impl<P: Peer> HistorySwitch<P> {
             Some(search) => Phase::Searching(search),
             None => Phase::Gathering(Suffix::from_start()),
         };
-        Self { origin: prefix.regime(), target, phase }
+        Self { origin: prefix.history_id(), target, phase }
     }
 
     /// Handles the answer to a [request](Self::request).
-    pub(crate) fn on_batch(&mut self, batch: &Lesson<P>, prefix: &Prefix<P>) -> Progress {
+    pub(crate) fn on_batch(&mut self, batch: &CatchUpBatch<P>, prefix: &Prefix<P>) -> Progress {
         match &mut self.phase {
             Phase::Searching(search) => {
                 match search.compare(batch, prefix) {
@@ -116,7 +116,7 @@ impl<P: Peer> HistorySwitch<P> {
         self.phase = Phase::Gathering(Suffix::after_snapshot(snapshot, self.target.history, prefix));
     }
 
-    pub(crate) fn origin(&self) -> Option<Regime<P>> {
+    pub(crate) fn origin(&self) -> Option<HistoryId<P>> {
         self.origin
     }
 
@@ -144,7 +144,7 @@ impl<P: Peer> HistorySwitch<P> {
         }
     }
 
-    fn gather(&mut self, mut suffix: Suffix<P>, batch: &Lesson<P>, prefix: &Prefix<P>) {
+    fn gather(&mut self, mut suffix: Suffix<P>, batch: &CatchUpBatch<P>, prefix: &Prefix<P>) {
         suffix.extend(&batch.entries, self.target.history, prefix);
         self.phase =
             if suffix.suffices(batch.decided, prefix) { Phase::Ready(suffix) } else { Phase::Gathering(suffix) };

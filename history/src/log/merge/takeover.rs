@@ -33,7 +33,7 @@ pub(crate) fn next_ballot<P: Peer>(
     wall_clock: Option<Duration>,
 ) -> Option<Ballot<P>> {
     let history = own.history()?;
-    let latest = seen.map_or(history, |seen| seen.regime.join(history));
+    let latest = seen.map_or(history, |seen| seen.history_id.join(history));
     let high_part = match attempt {
         Attempt::Ordinary => match wall_clock {
             Some(now) if seen.is_none() || latest.lacks_stamp_for(history) => latest.stamped(now),
@@ -53,7 +53,7 @@ pub(crate) fn must_catch_up<P: Peer>(own: &Replica<P>, peers: &Peers<P>) -> bool
     let agreeing = peers.members().reachable().filter(|peer| !peers.divergence.has(*peer));
     agreeing.filter_map(|peer| peers.statuses().get(peer)).any(|theirs| {
         let continues_own = own.decided() < theirs.decided && theirs.lineage.at(own.decided()) == history;
-        continues_own && theirs.regime().is_some_and(|it| Some(it) == history || policy::may_enter(peers, it, own))
+        continues_own && theirs.history_id().is_some_and(|it| Some(it) == history || policy::may_enter(peers, it, own))
     })
 }
 
@@ -69,7 +69,7 @@ pub(crate) fn begin<P: Peer>(
         return replica.begin(peers.foundation(), effects);
     }
     // A member of another history cannot vote before it has switched to this one.
-    let related = promises.iter().filter(|(_, promise)| promise.regime.is_some() && !promise.withheld);
+    let related = promises.iter().filter(|(_, promise)| promise.history_id.is_some() && !promise.withheld);
     let related: Vec<P> = related.map(|(peer, _)| *peer).collect();
     let ranked = peers.members().in_rank(&related);
     let voters = match &peers.founders {

@@ -299,7 +299,7 @@ fn known_hash_within<P: Peer>(log: &Promise<P>, own: &Replica<P>) -> Option<Chec
 /// have omitted the entries that both peers know to be decided. That holds only if the two have decided in the same
 /// history, and `chain` is that of the promiser.
 fn is_set_aside<P: Peer>(log: &Promise<P>, own: &Replica<P>) -> bool {
-    log.chain == own.decided_history() && log.from < log.decided
+    log.decided_history == own.decided_history() && log.from < log.decided
 }
 
 /// Returns true if a promiser has entries, but no ballot for them.

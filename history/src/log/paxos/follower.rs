@@ -16,7 +16,7 @@
 //! The decided entries are the *prefix*, of which memory holds only those after its *base*. A peer can also learn
 //! decided entries that it never accepted. Its accepted log is then *set aside* until the next sync, and otherwise
 //! *aligned*. A *history* is a log with one origin, and ballots rank only the logs of one history. Its id is called a
-//! *regime*. A *running hash* covers all entries up to an index. This peer is *synced* to a ballot if it has that
+//! *history*. A *running hash* covers all entries up to an index. This peer is *synced* to a ballot if it has that
 //! leader's log, and has promised no greater ballot since.
 //!
 //! Comments cite the [invariants of the log](crate::log#invariants) by number.
@@ -155,8 +155,8 @@ impl<P: Peer> Follower<'_, P> {
 
     /// Tells the leader that it must fetch decided entries before it gets a promise.
     fn send_stale(&mut self) {
-        if let Some(chain) = self.replica.decided_history() {
-            self.effects.send(self.leader, LogMessage::Stale { chain, decided: self.replica.decided() });
+        if let Some(decided_history) = self.replica.decided_history() {
+            self.effects.send(self.leader, LogMessage::Stale { decided_history, decided: self.replica.decided() });
         }
     }
 
@@ -205,7 +205,7 @@ impl<P: Peer> Follower<'_, P> {
             // The index is decided here, but not at the leader.
             (_, None) => has_prior_log,
             // The index has left memory here. `beyond_base` compares the logs once all pieces have arrived.
-            (None, Some(_)) => sync.start < prefix.base() && prefix.regime() == sync.regime,
+            (None, Some(_)) => sync.start < prefix.base() && prefix.history_id() == sync.history_id,
         }
     }
 
@@ -220,7 +220,7 @@ impl<P: Peer> Follower<'_, P> {
         }
         // Within one history, different hashes mean that invariant 1 is broken. A leader of another history is no cause
         // for alarm, and the rules in `merge` say when this peer switches to it.
-        if prefix.regime() == sync.regime && prefix.hash_at(sync.start).is_some() {
+        if prefix.history_id() == sync.history_id && prefix.hash_at(sync.start).is_some() {
             return SyncOutcome::Diverged(sync.start);
         }
         SyncOutcome::Mismatched

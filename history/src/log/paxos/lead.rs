@@ -135,8 +135,8 @@ impl<P: Peer> Lead<P> {
             return false;
         }
         let Some(leading) = self.leading() else { return false };
-        // The `regime` is the high part of a ballot. It holds the stamp and the number of takeovers so far.
-        replica.accepted_history().is_some_and(|history| leading.ballot().regime.lacks_stamp_for(history))
+        // The `history_id` is the high part of a ballot. It holds the stamp and the number of takeovers so far.
+        replica.accepted_history().is_some_and(|history| leading.ballot().history_id.lacks_stamp_for(history))
     }
 
     /// Returns true if this peer completes a takeover that an earlier ballot began.

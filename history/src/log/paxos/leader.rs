@@ -311,7 +311,7 @@ impl<P: Peer> Leading<P> {
     fn send_sync(&self, to: P, span: &SyncSpan<P>, replica: &Replica<P>, effects: &mut Effects<P>) -> usize {
         let SyncSpan { start, end, prior, hash } = *span;
         let ballot = self.ballot;
-        let regime = replica.decided_history();
+        let history_id = replica.decided_history();
         let mut from = start;
         let mut weight = 0;
         // Even a follower that lacks nothing gets one empty piece, which makes it accept its log under this ballot.
@@ -320,7 +320,7 @@ impl<P: Peer> Leading<P> {
             entries.truncate(end - from);
             let next = from + entries.len();
             weight += entries.weight();
-            let piece = SyncPiece { ballot, regime, prior, start, hash, from, entries, len: end };
+            let piece = SyncPiece { ballot, history_id, prior, start, hash, from, entries, len: end };
             effects.send(to, LogMessage::Sync(piece));
             if next >= end || next == from {
                 return weight;
@@ -358,7 +358,7 @@ impl<P: Peer> Leading<P> {
 
         // Members of another history give up decided entries for a sure leader, so it must be able to decide new ones.
         let sure = is_unrivalled() && self.has_fresh_quorum(replica, peers);
-        let beat = Beat { ballot: self.ballot, regime: replica.decided_history(), len, decided, sync: false, sure };
+        let beat = Beat { ballot: self.ballot, history_id: replica.decided_history(), len, decided, sync: false, sure };
 
         // An `Accept` carries the decided length too, and a paused follower gets only the regular heartbeats.
         let needs_news = |peer: &P| has_news && !got_accept.contains(peer) && !self.streaming.is_paused(*peer);

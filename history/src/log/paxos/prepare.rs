@@ -157,10 +157,9 @@ impl<P: Peer> Preparing<P> {
             // The new voters are picked from all that answer.
             peers.members().reachable().collect()
         } else {
-            // A *witness* is any member that has accepted its log under a greater ballot than this peer. A voter that
-            // once dropped its log for another history may have dropped decided entries, so its promise counts only
-            // beside a later log, which a witness may have.
-            replica.live_voters().into_iter().chain(merge::witnesses(replica, peers)).collect()
+            // A voter that once dropped its log for another history may have dropped decided entries. Its promise
+            // counts only beside a later log, so the members that have one are asked too.
+            replica.live_voters().into_iter().chain(merge::holders_of_later_logs(replica, peers)).collect()
         };
         // A promised log may have configurations that this peer lacks. If that log is chosen, they need quorums too.
         let promised_configs = self.promises.values().flat_map(|promised| promised.entries.configs(promised.from));
@@ -178,10 +177,10 @@ impl<P: Peer> Preparing<P> {
         Prepare {
             ballot: self.ballot,
             // With `person`, even peers that follow another leader answer. `chain` is the history of the decided
-            // entries, and `regime` that of the accepted log.
-            person: self.takes_over(),
-            chain: replica.decided_history(),
-            regime: replica.accepted_history(),
+            // entries, and `history_id` that of the accepted log.
+            is_takeover: self.takes_over(),
+            decided_history: replica.decided_history(),
+            history_id: replica.accepted_history(),
             config_index: replica.prefix().config_index(),
             decided: replica.decided(),
             len: if is_comparable { replica.len() } else { replica.decided() },

@@ -190,7 +190,7 @@ impl<P: Peer> Proposer<'_, P> {
         // if their decided entries are of this leader's history, which `chain` tells.
         if let Some(leading) = self.lead.leading_mut()
             && leading.ballot() == theirs.ballot
-            && theirs.chain == self.replica.decided_history()
+            && theirs.decided_history == self.replica.decided_history()
         {
             leading.sync_promiser(from, &theirs, self.peers, self.replica, self.clock, self.effects);
         }
@@ -327,10 +327,10 @@ impl<P: Peer> Proposer<'_, P> {
     /// It changes nothing if this peer does not lead, if the log has no room, or if the entries are not the next ones
     /// of their author.
     pub(crate) fn propose(&mut self, piece: Piece<P>) -> bool {
-        // `Lines` are messages, which include an application's writes. They wait while this leader completes an earlier
-        // takeover. Its fork may be decided elsewhere with new writes after it, which a pending old one would
+        // `Records` are messages, which include an application's writes. They wait while this leader completes an
+        // earlier takeover. Its fork may be decided elsewhere with new writes after it, which a pending old one would
         // overwrite.
-        let must_wait = matches!(piece, Piece::Lines(_)) && self.lead.resumes_takeover(self.replica);
+        let must_wait = matches!(piece, Piece::Records(_)) && self.lead.resumes_takeover(self.replica);
         if must_wait || !self.lead.has_room(self.replica) {
             return false;
         }
@@ -341,7 +341,7 @@ impl<P: Peer> Proposer<'_, P> {
             return false;
         };
         let is_awaited = match &piece {
-            Piece::Lines(lines) => table.awaits(lines),
+            Piece::Records(records) => table.awaits(records),
             Piece::Other(entry) => match **entry {
                 // A skip gives up on the messages below `next`, which is pointless if none of them is outstanding.
                 Entry::Skip { session, next } => table.next(session) < next,

@@ -27,7 +27,7 @@ use crate::log::limits::{MAX_MESSAGE_BYTES, MAX_SYNC_BYTES, longest_transit};
 /// of a second even at 256 kbit/s.
 const SMALL_SYNC_BYTES: usize = 2 * 1024;
 
-/// The longest time for which a sync counts as in transit, as a multiple of the *patience*, the time that an answer may
+/// The longest time for which a sync counts as in transit, as a multiple of the *timeout*, the time that an answer may
 /// take. The sync may have been lost, and its follower gets no other until then.
 const MAX_TRANSIT: u32 = 3;
 
@@ -79,9 +79,9 @@ impl<P: Peer> Streaming<P> {
         }
         if weight >= SMALL_SYNC_BYTES {
             // On a slow link the sync first waits in the queue, and then has to travel. The *slack*, which is what slow
-            // links add to the patience, allows for the queue.
+            // links add to the timeout, allows for the queue.
             let expected = clock.slack() + longest_transit(weight);
-            let until = clock.now + expected.min(clock.patience * MAX_TRANSIT);
+            let until = clock.now + expected.min(clock.timeout * MAX_TRANSIT);
             self.syncs.insert(peer, Transit { entries, until });
         }
     }

@@ -94,7 +94,7 @@ fn a_late_acknowledgement_of_a_shorter_log_takes_nothing_back() {
 /// Returns a peer that prepares the ballot of round 9, and has no promise yet.
 fn preparing() -> Preparing<u8> {
     let heartbeat = LogConfig::default().heartbeat;
-    let clock = Clock { now: testkit::start(), heartbeat, patience: heartbeat };
+    let clock = Clock { now: testkit::start(), heartbeat, timeout: heartbeat };
     Preparing::new(ballot(9).unwrap(), Attempt::Ordinary, clock)
 }
 

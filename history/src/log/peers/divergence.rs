@@ -9,11 +9,11 @@
 
 use std::collections::BTreeMap;
 
-use crate::{Peer, Regime};
+use crate::{HistoryId, Peer};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Divergence<P> {
-    history: Option<Regime<P>>,
+    history: Option<HistoryId<P>>,
     /// The least index at which each peer's running hash was seen to differ.
     peers: BTreeMap<P, u64>,
 }
@@ -24,7 +24,7 @@ impl<P: Peer> Divergence<P> {
     }
 
     /// Returns true if the peer was not known to differ.
-    pub(super) fn note_difference(&mut self, peer: P, index: u64, history: Option<Regime<P>>) -> bool {
+    pub(super) fn note_difference(&mut self, peer: P, index: u64, history: Option<HistoryId<P>>) -> bool {
         self.history = history;
         let least = self.peers.get(&peer).map_or(index, |known| index.min(*known));
         self.peers.insert(peer, least).is_none()
@@ -36,7 +36,7 @@ impl<P: Peer> Divergence<P> {
     }
 
     /// Forgets the peers that no longer matter, and all of them once this peer is in another history.
-    pub(super) fn retain(&mut self, history: Option<Regime<P>>, matters: impl Fn(P) -> bool) {
+    pub(super) fn retain(&mut self, history: Option<HistoryId<P>>, matters: impl Fn(P) -> bool) {
         self.peers.retain(|peer, _| self.history == history && matters(*peer));
     }
 

@@ -14,7 +14,7 @@ use crate::log::clock::Clock;
 use crate::log::effects::{Effects, Review};
 use crate::log::entry::{Config, Peer};
 use crate::log::limits::TAKEOVER_TIMEOUT;
-use crate::log::message::{LogMessage, Standing};
+use crate::log::message::{LogMessage, LogStatus};
 use crate::log::output::{Alarm, LogEvent};
 use crate::log::peers::disks::DiskState;
 use crate::log::peers::divergence::Divergence;
@@ -23,7 +23,7 @@ use crate::log::peers::members::{Loss, Members, Swap};
 use crate::log::peers::pacing::Pacing;
 use crate::log::peers::statuses::Statuses;
 use crate::log::replica::Replica;
-use crate::{Ballot, Regime};
+use crate::{Ballot, HistoryId};
 
 /// The other peers, as this one knows them.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -58,7 +58,7 @@ pub(crate) struct Peers<P> {
 pub(crate) struct LeaderView<P> {
     pub(crate) ballot: Ballot<P>,
     /// The history of the leader's decided entries.
-    pub(crate) regime: Option<Regime<P>>,
+    pub(crate) history_id: Option<HistoryId<P>>,
     /// True if members of other histories are to give theirs up for it.
     pub(crate) sure: bool,
 }
@@ -66,7 +66,7 @@ pub(crate) struct LeaderView<P> {
 /// A history, and a peer from which to fetch its decided entries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct HistorySource<P> {
-    pub(crate) history: Regime<P>,
+    pub(crate) history: HistoryId<P>,
     pub(crate) peer: P,
 }
 
@@ -124,8 +124,8 @@ impl<P: Peer> Peers<P> {
     }
 
     /// Returns the history that the elected leader showed last.
-    pub(crate) fn leader_history(&self) -> Option<Regime<P>> {
-        self.view.and_then(|view| view.regime)
+    pub(crate) fn leader_history(&self) -> Option<HistoryId<P>> {
+        self.view.and_then(|view| view.history_id)
     }
 
     /// Returns the ballot that the elected leader showed last.
@@ -145,7 +145,7 @@ impl<P: Peer> Peers<P> {
 
     /// Notes the state that the elected leader shows.
     pub(crate) fn note_view(&mut self, view: LeaderView<P>, effects: &mut Effects<P>) {
-        if self.view.map(|before| before.regime) != Some(view.regime) {
+        if self.view.map(|before| before.history_id) != Some(view.history_id) {
             effects.review(Review::Preference);
         }
         if self.view != Some(view) {
@@ -208,14 +208,14 @@ impl<P: Peer> Peers<P> {
     }
 
     /// Returns the history that has replaced this one for good. Only a takeover among fixed voters does that.
-    pub(crate) fn successor(&self, history: Option<Regime<P>>, replica: &Replica<P>) -> Option<Regime<P>> {
+    pub(crate) fn successor(&self, history: Option<HistoryId<P>>, replica: &Replica<P>) -> Option<HistoryId<P>> {
         self.founders.as_ref()?;
         self.statuses.successor(history?, self.me, &replica.status())
     }
 
     /// Returns true if the voters are fixed, and a peer's last status was already past this history, or past having none.
-    pub(crate) fn would_go_back(&self, peer: P, history: Option<Regime<P>>) -> bool {
-        let known = self.statuses.get(peer).filter(|known| self.founders.is_some() && known.regime().is_some());
+    pub(crate) fn would_go_back(&self, peer: P, history: Option<HistoryId<P>>) -> bool {
+        let known = self.statuses.get(peer).filter(|known| self.founders.is_some() && known.history_id().is_some());
         known.is_some_and(|known| history.is_none_or(|history| known.lineage.has_left(history)))
     }
 
@@ -237,7 +237,7 @@ impl<P: Peer> Peers<P> {
     }
 
     /// Notes the status of a reachable peer.
-    pub(crate) fn note(&mut self, peer: P, status: Standing<P>, effects: &mut Effects<P>) {
+    pub(crate) fn note(&mut self, peer: P, status: LogStatus<P>, effects: &mut Effects<P>) {
         self.statuses.note(peer, status);
         effects.review(Review::Preference);
     }
@@ -250,13 +250,13 @@ impl<P: Peer> Peers<P> {
     /// Sends the status of this log to a peer, and asks for its own if that is unknown.
     pub(crate) fn report(&self, to: P, replica: &Replica<P>, effects: &mut Effects<P>) {
         let reply = self.statuses.get(to).is_none();
-        effects.send(to, LogMessage::Status { standing: replica.status(), reply });
+        effects.send(to, LogMessage::Status { log_status: replica.status(), reply });
     }
 
     /// Sends the status of this log to all reachable peers.
     pub(crate) fn report_to_all(&self, replica: &Replica<P>, effects: &mut Effects<P>) {
         let everybody = self.members.reachable().collect();
-        effects.send_all(everybody, LogMessage::Status { standing: replica.status(), reply: false });
+        effects.send_all(everybody, LogMessage::Status { log_status: replica.status(), reply: false });
     }
 
     /// Sends this log's status after a change of leader. A new leader sends it to everybody, since earlier messages
@@ -283,19 +283,19 @@ impl<P: Peer> Peers<P> {
         (voter == self.me || is_here) && self.counts(voter, replica)
     }
 
-    /// Returns true if a voter's promise counts: see [`Standing::counts`].
+    /// Returns true if a voter's promise counts: see [`LogStatus::counts`].
     fn counts(&self, voter: P, replica: &Replica<P>) -> bool {
-        let (accepted, left) = match self.statuses.get(voter) {
+        let (accepted, abandoned) = match self.statuses.get(voter) {
             _ if voter == self.me => (replica.accepted_here(), replica.acceptor().abandoned()),
-            Some(status) => (status.accepted, status.left),
+            Some(status) => (status.accepted, status.abandoned),
             None => return true,
         };
-        if accepted.is_some() || left.is_none() {
+        if accepted.is_some() || abandoned.is_none() {
             return true;
         }
         let history = replica.history();
-        let view = self.view.filter(|view| view.regime == history).map(|view| view.ballot);
-        left < view.max(replica.accepted_here()).max(self.statuses.greatest_accepted(history))
+        let view = self.view.filter(|view| view.history_id == history).map(|view| view.ballot);
+        abandoned < view.max(replica.accepted_here()).max(self.statuses.greatest_accepted(history))
     }
 
     /// Returns true once every reachable peer has sent its status and its greatest ballot, or had 2 s for that.

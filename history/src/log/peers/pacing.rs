@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use crate::log::entry::Peer;
 use crate::log::limits::{MAX_MESSAGE_BYTES, MAX_SYNC_BYTES};
-use crate::log::message::Lesson;
+use crate::log::message::CatchUpBatch;
 use crate::log::replica::prefix::{Prefix, within};
 
 /// The weight of the first batch: half a second at 256 kbit/s.
@@ -90,7 +90,7 @@ impl<P: Peer> Pacing<P> {
     }
 
     /// Shortens the answer to a fetch to the peer's window.
-    pub(crate) fn fit(&mut self, peer: P, batch: &mut Lesson<P>, now: Instant) {
+    pub(crate) fn fit(&mut self, peer: P, batch: &mut CatchUpBatch<P>, now: Instant) {
         let mut pace = self.0.get(&peer).cloned().unwrap_or(Pace::FIRST);
         match pace.last {
             Some((end, sent_at)) if end == batch.from => pace.adapt(now.saturating_duration_since(sent_at)),

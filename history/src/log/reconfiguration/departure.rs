@@ -244,7 +244,7 @@ impl<P: Peer> Situation<'_, P> {
         effects.send_all(others.clone(), LogMessage::Leaving);
         if self.has_fixed_voters() {
             // The answers show which spares have caught up, and which voters know the latest configuration.
-            effects.send_all(others, LogMessage::Status { standing: self.replica.status(), reply: true });
+            effects.send_all(others, LogMessage::Status { log_status: self.replica.status(), reply: true });
         }
     }
 
@@ -281,10 +281,10 @@ impl<P: Peer> Situation<'_, P> {
     }
 
     /// Returns true if a spare has reported at least this many decided entries of this member's *history*, the log with
-    /// the same origin. `regime` is the id of a history.
+    /// the same origin. `history_id` is the id of a history.
     fn has_spare_with(&self, decided: u64) -> bool {
         let mut statuses = self.spares().filter_map(|spare| self.peers.statuses().get(spare));
-        statuses.any(|status| status.regime() == self.replica.decided_history() && status.decided >= decided)
+        statuses.any(|status| status.history_id() == self.replica.decided_history() && status.decided >= decided)
     }
 
     /// Returns true if a majority of the voters can vote: they are in reach, have a working disk, and agree with this

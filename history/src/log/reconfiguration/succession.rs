@@ -7,7 +7,7 @@
 //! So before it starts, the member plays a whole round of Paxos on its own disk, in which the old id decides that the
 //! new one votes. That is safe only if the old id is a quorum all by itself. See decision 11 in `docs/decisions`.
 //!
-//! A *ballot* is the number of one attempt to lead. A *history* is a log with one origin, and a *regime* is its id,
+//! A *ballot* is the number of one attempt to lead. A *history* is a log with one origin, and a *history* is its id,
 //! which also forms the high part of a ballot. A *takeover* begins another history without a quorum.
 
 use crate::Ballot;
@@ -50,8 +50,8 @@ pub fn hand_over<P: Peer>(durable: &Durable<P>, from: P, to: P) -> Vec<Op<P>> {
     let Some(history) = replica.history() else { return Vec::new() };
 
     // A promise must never go back, so the ballot is above all that this member has seen, in any history.
-    let regime = acceptor.seen().map_or(history, |seen| seen.regime.max(history));
-    let ballot = Ballot::above(acceptor.seen(), regime, from);
+    let history_id = acceptor.seen().map_or(history, |seen| seen.history_id.max(history));
+    let ballot = Ballot::above(acceptor.seen(), history_id, from);
     let last = Entry::Config(Config { voters: vec![to], tie_breaker: to, fork: None });
     let append = Op::Append { after: len, entries: Entries::from_iter([Piece::from(last)]) };
     // No configuration may be proposed while another is undecided (invariant 6 in `log/mod.rs`). These changes keep to

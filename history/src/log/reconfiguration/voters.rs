@@ -14,11 +14,11 @@
 //! first voters, has a fixed number of them, which `fixed` chooses.
 //!
 //! A *takeover* is a person's decision to go on without lost voters, and begins another *history*, a log with another
-//! origin. A `Regime` is the id of a history, and a *ballot* is the number of one attempt to lead.
+//! origin. A `HistoryId` is the id of a history, and a *ballot* is the number of one attempt to lead.
 
 use std::time::Instant;
 
-use crate::Regime;
+use crate::HistoryId;
 use crate::log::effects::{Effects, Review};
 use crate::log::entry::{Config, Peer};
 use crate::log::limits::{MAX_VOTERS, TAKEOVER_TIMEOUT};
@@ -53,7 +53,7 @@ struct QuorumReport<P> {
 /// The place of a configuration's entry. An index alone would not do, because another history can reuse it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct ConfigId<P> {
-    history: Option<Regime<P>>,
+    history: Option<HistoryId<P>>,
     index: u64,
 }
 
@@ -202,7 +202,7 @@ impl<P: Peer> Voters<P> {
     /// the voters know their configuration to be decided, or they could wait for the previous voters for ever.
     pub(crate) fn confirm_to_leaving(&mut self, replica: &Replica<P>, peers: &Peers<P>, effects: &mut Effects<P>) {
         let Some(leader) = peers.leader() else { return };
-        let config = ConfigId { history: replica.prefix().regime(), index: replica.prefix().config_index() };
+        let config = ConfigId { history: replica.prefix().history_id(), index: replica.prefix().config_index() };
         if leader != peers.me() && peers.members().is_leaving(leader) && self.confirmed != config {
             self.confirmed = config;
             peers.report(leader, replica, effects);

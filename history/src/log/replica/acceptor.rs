@@ -14,10 +14,10 @@
 //! entries after them. If the peer learns decided entries that it never accepted, its log is *set aside*: see
 //! [`LogState`].
 //!
-//! A *configuration* is an entry that names the voters. A *history* is a log with one origin, and its id is a `Regime`.
-//! It begins with its founding, or with a *takeover*, in which a person has declared the missing voters dead. The
-//! configuration of a takeover has a *fork*, which says where it leaves the previous history. A peer that moves to
-//! another history does drop its votes, and must confess that in later promises. Comments cite the
+//! A *configuration* is an entry that names the voters. A *history* is a log with one origin, and its id is a
+//! `HistoryId`. It begins with its founding, or with a *takeover*, in which a person has declared the missing voters
+//! dead. The configuration of a takeover has a *fork*, which says where it leaves the previous history. A peer that
+//! moves to another history does drop its votes, and must confess that in later promises. Comments cite the
 //! [invariants](crate::log#invariants) by number.
 
 use std::collections::BTreeMap;
@@ -31,7 +31,7 @@ use crate::log::entry::{Config, Peer, RunningHash};
 use crate::log::message::{LogMessage, Snapshot, SyncPiece};
 use crate::log::output::LogEvent;
 use crate::log::piece::Piece;
-use crate::{Ballot, Batch, Eraser, Regime};
+use crate::{Ballot, Batch, Eraser, HistoryId};
 
 /// The acceptor of whole-log Paxos.
 ///
@@ -92,7 +92,7 @@ impl<P: Peer> Acceptor<P> {
             // Invariant 2: a restart forgets neither the promise nor the accepted log.
             promised: durable.promised,
             accepted: durable.accepted,
-            abandoned: durable.left,
+            abandoned: durable.abandoned,
             seen: durable.promised,
             tail_start: durable.base,
             state: LogState::Aligned,
@@ -105,10 +105,10 @@ impl<P: Peer> Acceptor<P> {
     }
 
     /// Restores the tail of a log that was set aside before a restart. Memory holds the decided entries after `base`.
-    pub(crate) fn restore_aside(&mut self, tail_start: u64, aside: Entries<P>, base: u64) {
+    pub(crate) fn restore_divergent_suffix(&mut self, tail_start: u64, divergent_suffix: Entries<P>, base: u64) {
         self.tail_start = tail_start;
-        self.extend(aside);
-        self.state = self.state_aside(base);
+        self.extend(divergent_suffix);
+        self.state = self.divergent_state(base);
     }
 
     pub(crate) fn promised(&self) -> Option<Ballot<P>> {
@@ -159,7 +159,7 @@ impl<P: Peer> Acceptor<P> {
     }
 
     /// Returns the last history that begins within the tail, if any does.
-    pub(crate) fn begun_history(&self) -> Option<Regime<P>> {
+    pub(crate) fn begun_history(&self) -> Option<HistoryId<P>> {
         // This is asked after every input, so the usual case is answered without a search. Only a configuration can
         // begin a history.
         if self.configs.is_empty() && self.tail_start > 0 {
@@ -169,10 +169,10 @@ impl<P: Peer> Acceptor<P> {
     }
 
     /// Returns the last history that begins within the tail, at or before an index.
-    pub(crate) fn history_begun_by(&self, index: u64) -> Option<Regime<P>> {
+    pub(crate) fn history_begun_by(&self, index: u64) -> Option<HistoryId<P>> {
         let last_takeover = self.configs.range(..=index).rev().find_map(|(_, config)| config.fork);
         if let Some(fork) = last_takeover {
-            return Some(fork.regime);
+            return Some(fork.history_id);
         }
         // Otherwise only the very first entry of a log begins a history.
         if self.tail_start == 0 { self.tail.get(0)?.begins(1) } else { None }
@@ -233,7 +233,7 @@ impl<P: Peer> Acceptor<P> {
         if !self.is_aligned() {
             self.drop_tail(decided, effects);
             self.enter(LogState::Aligned);
-            effects.disk.write(Op::DropAside);
+            effects.disk.write(Op::DropDivergentSuffix);
         }
     }
 
@@ -275,7 +275,7 @@ impl<P: Peer> Acceptor<P> {
         effects.disk.write(Op::Append { after, entries });
     }
 
-    /// Erases lines in the tail in memory, which follows the hash `before`.
+    /// Erases records in the tail in memory, which follows the hash `before`.
     pub(crate) fn erase(&mut self, eraser: &dyn Eraser, before: RunningHash) {
         self.tail.erase(eraser, before);
     }
@@ -295,7 +295,7 @@ impl<P: Peer> Acceptor<P> {
     /// `ballot`.
     pub(crate) fn note_abandoned(&mut self, ballot: Ballot<P>, effects: &mut Effects<P>) {
         self.abandoned = Some(ballot);
-        effects.disk.write(Op::Left(ballot));
+        effects.disk.write(Op::Abandon(ballot));
     }
 
     /// Removes the first piece of the tail, but nothing beyond the index `to`, and returns it for the caller to decide.
@@ -313,13 +313,13 @@ impl<P: Peer> Acceptor<P> {
     pub(crate) fn set_aside(&mut self, after: u64, effects: &mut Effects<P>) {
         self.staged = None;
         self.enter(if self.tail.is_empty() { LogState::Behind } else { LogState::Diverged });
-        effects.disk.write(Op::SetAside(after));
+        effects.disk.write(Op::KeepDivergentSuffix(after));
     }
 
     /// Undoes setting the log aside. The caller has cut the prefix back to where the tail begins, and the disk follows.
     pub(crate) fn bring_back(&mut self, effects: &mut Effects<P>) {
         self.enter(LogState::Aligned);
-        effects.disk.write(Op::DropAside);
+        effects.disk.write(Op::DropDivergentSuffix);
         effects.disk.write(Op::Truncate(self.tail_start));
         effects.disk.write(Op::Append { after: self.tail_start, entries: self.tail.clone() });
     }
@@ -331,10 +331,10 @@ impl<P: Peer> Acceptor<P> {
         self.accepted = None;
         self.staged = None;
         self.enter(LogState::Behind);
-        effects.disk.write(Op::DropAside);
+        effects.disk.write(Op::DropDivergentSuffix);
         effects.disk.write(Op::Truncate(decided));
         // The entries that follow on disk are learnt, not accepted, so an empty log is set aside before them.
-        effects.disk.write(Op::SetAside(decided));
+        effects.disk.write(Op::KeepDivergentSuffix(decided));
         effects.disk.write(Op::Accepted(None));
 
         // Invariant 4: the dropped votes may have helped to decide entries, and all were cast under this ballot or a
@@ -373,13 +373,13 @@ impl<P: Peer> Acceptor<P> {
         self.drop_tail(decided, effects);
         self.accepted = None;
         self.enter(LogState::Aligned);
-        effects.disk.write(Op::DropAside);
+        effects.disk.write(Op::DropDivergentSuffix);
         effects.disk.write(Op::Accepted(None));
     }
 
     /// Updates the state of a log that is set aside, given that memory holds only the decided entries after `base`.
     pub(super) fn handle_compaction(&mut self, base: u64, effects: &mut Effects<P>) {
-        let next = self.state_aside(base);
+        let next = self.divergent_state(base);
         // All indexes of the tail are decided by now, so its messages can only get into the log by being proposed
         // again.
         if self.state == LogState::Diverged && next == LogState::Compacted {
@@ -391,7 +391,7 @@ impl<P: Peer> Acceptor<P> {
     }
 
     /// Returns the state that this log has while it is set aside, and memory begins after `base`.
-    pub(super) fn state_aside(&self, base: u64) -> LogState {
+    pub(super) fn divergent_state(&self, base: u64) -> LogState {
         if self.len() <= base {
             LogState::Compacted
         } else if self.tail.is_empty() {
@@ -431,8 +431,8 @@ impl<P: Peer> Acceptor<P> {
 /// Hands the messages among dropped entries back to the application, to be proposed again. This peer may be the last
 /// one that has them.
 fn emit_dropped<P: Peer>(dropped: &Entries<P>, effects: &mut Effects<P>) {
-    let lines: Vec<Batch> = dropped.batches().cloned().collect();
-    if !lines.is_empty() {
-        effects.emit(LogEvent::Dropped(lines));
+    let records: Vec<Batch> = dropped.batches().cloned().collect();
+    if !records.is_empty() {
+        effects.emit(LogEvent::Dropped(records));
     }
 }

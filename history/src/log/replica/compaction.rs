@@ -37,8 +37,8 @@ impl<P: Peer> Replica<P> {
             return self.decide_to(snapshot.index, effects);
         }
         // If a log of another history were merely set aside, it would hold all later entries in memory, and this peer
-        // would try to continue it if it led. `lineage.regime()` is the id of the snapshot's history.
-        if self.accepted_history().is_some_and(|accepted| Some(accepted) != snapshot.lineage.regime()) {
+        // would try to continue it if it led. `lineage.history_id()` is the id of the snapshot's history.
+        if self.accepted_history().is_some_and(|accepted| Some(accepted) != snapshot.lineage.history_id()) {
             self.acceptor.abandon_history(self.prefix.decided(), leader_ballot, effects);
         }
         self.installs += 1;

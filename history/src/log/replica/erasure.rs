@@ -1,11 +1,11 @@
-//! Erases lines in one peer's copy of the log, and keeps their text from coming back.
+//! Erases records in one peer's copy of the log, and keeps their text from coming back.
 //!
 //! Members learn of a retraction at different times. Suppose that b has erased Ana's message, and that the leader a has
 //! not heard of that yet. If a sends its log, b must not write the text to its disk again. So b puts
 //! [tombstones](crate::erasure) into all entries on their way in, before it stores them or passes them on.
 //!
-//! A tombstone has the hash of the line that it replaces, so to Paxos the two are the same value. That makes it safe to
-//! erase even the *tail*, the entries that this peer has accepted and does not know to be decided.
+//! A tombstone has the hash of the record that it replaces, so to Paxos the two are the same value. That makes it safe
+//! to erase even the *tail*, the entries that this peer has accepted and does not know to be decided.
 //!
 //! Nothing here changes what the disk has already. The application erases that, since most of it has left memory.
 

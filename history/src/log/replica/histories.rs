@@ -1,7 +1,7 @@
 //! Says which history a replica belongs to, and moves it to another. Only takeovers and merges need this.
 //!
-//! Paxos gives agreement within one *history*, a log with one origin, whose id is a [`Regime`]. Suppose that a, b and c
-//! vote in history X, and that c is cut off. Ana believes a and b to be dead, and orders a *takeover* at c. That
+//! Paxos gives agreement within one *history*, a log with one origin, whose id is a [`HistoryId`]. Suppose that a, b
+//! and c vote in history X, and that c is cut off. Ana believes a and b to be dead, and orders a *takeover* at c. That
 //! *forks* a new history Y off the entries that c knows to be decided ([`Replica::take_over`]). Meanwhile a and b
 //! decide more in X. When they all meet again, one history wins, and the members of the other *switch* to it: they roll
 //! back what they decided after the fork, and take the winner's entries ([`Replica::switch_history`]). `merge` says who
@@ -25,7 +25,7 @@
 //! - `decided_history`: with whose decided entries must these agree (invariant 1)? Catching up uses it. It is the field
 //!   `chain` of a `Prepare` or `Promise`.
 //! - `accepted_history`: with which logs can this one be ranked by ballot and length (invariants 2 and 4)? A new leader
-//!   uses it to choose a log. It is the field `regime` of a `Prepare` or `Promise`.
+//!   uses it to choose a log. It is the field `history_id` of a `Prepare` or `Promise`.
 //! - `history`: of which group is this peer a member? The choice of the winner uses it, so a member of X stays one
 //!   until it knows that the takeover is decided.
 //! - `is_of`: might this log continue in that history? A new leader uses it to tell whose decisions it must learn
@@ -41,7 +41,7 @@ use super::Replica;
 use super::prefix::Prefix;
 use crate::log::effects::{Effects, Review};
 use crate::log::{Config, Entries, Entry, Fork, LogEvent, Op, Peer, Piece, Snapshot};
-use crate::{Ballot, Index, Regime};
+use crate::{Ballot, HistoryId, Index};
 
 /// The log of another history, as far as a replica needs it to switch.
 pub(crate) struct Replacement<P> {
@@ -71,28 +71,28 @@ impl<P> Anchor<P> {
 
 impl<P: Peer> Replica<P> {
     /// Returns the history of the decided entries.
-    pub(crate) fn decided_history(&self) -> Option<Regime<P>> {
-        self.prefix.regime()
+    pub(crate) fn decided_history(&self) -> Option<HistoryId<P>> {
+        self.prefix.history_id()
     }
 
     /// Returns the history of the accepted log: the last that its undecided entries begin, or else that of the prefix.
-    pub(crate) fn accepted_history(&self) -> Option<Regime<P>> {
+    pub(crate) fn accepted_history(&self) -> Option<HistoryId<P>> {
         self.acceptor.begun_history().or_else(|| self.decided_history())
     }
 
     /// Returns the history of this log: that of its decided entries, or else that of its accepted ones.
-    pub(crate) fn history(&self) -> Option<Regime<P>> {
+    pub(crate) fn history(&self) -> Option<HistoryId<P>> {
         self.decided_history().or_else(|| self.accepted_history())
     }
 
     /// Returns true if this log is of that history, by its decided entries or by its accepted ones.
-    pub(crate) fn is_of(&self, regime: Option<Regime<P>>) -> bool {
-        regime.is_some() && (regime == self.decided_history() || regime == self.accepted_history())
+    pub(crate) fn is_of(&self, history_id: Option<HistoryId<P>>) -> bool {
+        history_id.is_some() && (history_id == self.decided_history() || history_id == self.accepted_history())
     }
 
     /// Returns true if the accepted log continues all entries decided here, and is of that history.
-    pub(crate) fn leads_into(&self, regime: Regime<P>) -> bool {
-        self.acceptor.is_aligned() && self.accepted_history() == Some(regime)
+    pub(crate) fn leads_into(&self, history_id: HistoryId<P>) -> bool {
+        self.acceptor.is_aligned() && self.accepted_history() == Some(history_id)
     }
 
     /// Returns the ballot under which this peer accepted its log, if that log is of its [`history`](Self::history).
@@ -132,7 +132,8 @@ impl<P: Peer> Replica<P> {
         // The first entry of a log is decided from the start, even if this peer never got that news. A log that began
         // with a fork instead would be refused by everybody as malformed.
         self.decide_to(1, effects);
-        config.fork = Some(Fork { regime: ballot.regime, index: self.prefix.decided(), hash: self.prefix.hash() });
+        config.fork =
+            Some(Fork { history_id: ballot.history_id, index: self.prefix.decided(), hash: self.prefix.hash() });
         // Invariant 6: the takeover's configuration must be the only undecided one. One from the old history would
         // replace its voters again.
         let mut entries = Entries::default();

@@ -21,7 +21,7 @@
 //!
 //! The voters are named by entries of the log, called *configurations*. In a *takeover*, a person has declared the
 //! missing voters dead. Its configuration has a *fork*, which ends one *history*, a log with one origin, and begins
-//! another. The id of a history is a `Regime`, and `histories` deals with there being several.
+//! another. The id of a history is a `HistoryId`, and `histories` deals with there being several.
 //!
 //! Entries come in *pieces*, each a batch of one author's messages or a single entry of another kind. In a *sync*, a
 //! leader sends its log to replace that of a follower. `effects.review` has the log work something out anew, such as
@@ -52,14 +52,14 @@ use crate::log::entries::Entries;
 use crate::log::entry::{Config, Entry, Peer};
 use crate::log::limits::MAX_PROPOSED;
 use crate::log::lineage::Lineage;
-use crate::log::message::{Promise, Standing, SyncPiece};
+use crate::log::message::{LogStatus, Promise, SyncPiece};
 use crate::log::output::LogEvent;
 use crate::log::piece::Piece;
 use crate::log::quorum::QuorumRule;
 use crate::log::replica::acceptor::Acceptor;
 use crate::log::replica::prefix::{Prefix, within_message};
 use crate::log::replica::snapshots::Snapshots;
-use crate::{Applied, Ballot, Index, Regime};
+use crate::{Applied, Ballot, HistoryId, Index};
 
 /// The copy of the log at one peer. It does no I/O, but adds each change to the next batch for the disk.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -103,7 +103,7 @@ impl<P: Peer> Replica<P> {
         // All stored entries begin in the tail. Deciding them again rebuilds the prefix, and delivers them once more.
         // `start` is the snapshot after which the stored entries begin, if there is one.
         let acceptor = Acceptor::new(&durable);
-        let Durable { decided, fork: set_aside_at, aside, start, .. } = durable;
+        let Durable { decided, fork: diverges_at, divergent_suffix, start, .. } = durable;
         let prefix = start.as_deref().map_or_else(Prefix::new, Prefix::from_snapshot);
         if let Some(start) = &start
             && let Some(index) = Index::new(start.index)
@@ -113,7 +113,7 @@ impl<P: Peer> Replica<P> {
         let snapshots = Snapshots::new(start.map(|start| *start));
         let mut replica = Self { prefix, acceptor, snapshots, installs: 0, eraser: Installed::default() };
         let stored = replica.acceptor.len();
-        match set_aside_at {
+        match diverges_at {
             None => {
                 replica.decide_to(decided, effects);
                 // The decided length on disk may lag behind. If this peer is a quorum by itself, its stored entries are
@@ -123,7 +123,7 @@ impl<P: Peer> Replica<P> {
             Some(tail_start) => {
                 // While the accepted entries are set aside, the stored log has only decided ones.
                 replica.decide_to(stored, effects);
-                replica.acceptor.restore_aside(tail_start, aside, replica.prefix.base());
+                replica.acceptor.restore_divergent_suffix(tail_start, divergent_suffix, replica.prefix.base());
             }
         }
         replica
@@ -171,10 +171,10 @@ impl<P: Peer> Replica<P> {
     pub(crate) fn promise_for(&self, ballot: Ballot<P>, from: u64, disclosure: Disclosure) -> Promise<P> {
         Promise {
             ballot,
-            chain: self.decided_history(),
-            regime: self.accepted_history(),
+            decided_history: self.decided_history(),
+            history_id: self.accepted_history(),
             withheld: disclosure == Disclosure::Withheld,
-            left: self.acceptor.abandoned(),
+            abandoned: self.acceptor.abandoned(),
             accepted: self.acceptor.accepted(),
             decided: self.decided(),
             len: self.len(),
@@ -194,11 +194,11 @@ impl<P: Peer> Replica<P> {
     }
 
     /// Returns the state of this log, as it reports it to other peers.
-    pub(crate) fn status(&self) -> Standing<P> {
+    pub(crate) fn status(&self) -> LogStatus<P> {
         let Self { prefix, acceptor, .. } = self;
         // The lineage lists the histories of the decided entries. Without any, that of the accepted log stands in.
         let lineage = match self.history() {
-            Some(history) if prefix.regime().is_none() => Lineage::known_from(1, history),
+            Some(history) if prefix.history_id().is_none() => Lineage::known_from(1, history),
             _ => prefix.lineage().clone(),
         };
         // The tail may be of a takeover that is undecided or has failed. Its voters are no part of this history.
@@ -208,13 +208,13 @@ impl<P: Peer> Replica<P> {
         } else {
             Vec::new()
         };
-        Standing {
+        LogStatus {
             lineage,
             decided: prefix.decided(),
             hash: prefix.hash(),
             config: prefix.config().cloned(),
             accepted: self.accepted_here(),
-            left: acceptor.abandoned(),
+            abandoned: acceptor.abandoned(),
             proposed,
             seen: acceptor.seen(),
         }
@@ -281,7 +281,7 @@ impl<P: Peer> Replica<P> {
     /// The previous voters alone may have decided that change. Unless its ballot travels with it, even through
     /// restarts, the new voters could go on under a lesser one, and a stale log would later outrank what they have
     /// decided.
-    pub(crate) fn remember_ballot(&mut self, history: Regime<P>, effects: &mut Effects<P>) {
+    pub(crate) fn remember_ballot(&mut self, history: HistoryId<P>, effects: &mut Effects<P>) {
         // A newcomer that is passing through earlier histories must stay free to enter the next.
         let has_reached_history = self.decided_history() == Some(history);
         // The first configuration founds the log without any ballot, so there is none to pass on until the next.

@@ -8,7 +8,7 @@
 //! - The *deduplication table* has the number of each author's next message. If Ana's message is in the log twice, it
 //!   takes effect only once.
 //! - The *lineage* lists the *histories* that the log has passed through. Founding a group begins one, and so does each
-//!   takeover, in which some members go on without a quorum. The id of a history is a `Regime`.
+//!   takeover, in which some members go on without a quorum. The id of a history is a `HistoryId`.
 //!
 //! Within a history the prefix only grows. It is cut back only when this peer gives up its history for another. The
 //! results cannot be computed backwards, so they are also kept as of the base, from where they can be computed again.
@@ -27,9 +27,9 @@ use crate::log::entries::Entries;
 use crate::log::entry::{Config, Entry, Peer, RunningHash};
 use crate::log::limits::{MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES};
 use crate::log::lineage::Lineage;
-use crate::log::message::{Lesson, Snapshot};
+use crate::log::message::{CatchUpBatch, Snapshot};
 use crate::log::piece::Piece;
-use crate::{Applied, Eraser, Regime};
+use crate::{Applied, Eraser, HistoryId};
 
 /// The decided entries in memory, and a summary of those before them.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -96,8 +96,8 @@ impl<P: Peer> Prefix<P> {
             if let Some(config) = entry.config() {
                 self.configs.insert(index, config.clone());
             }
-            if let Some(regime) = entry.begins(index) {
-                self.lineage.push(index, regime);
+            if let Some(history_id) = entry.begins(index) {
+                self.lineage.push(index, history_id);
             }
         }
         let hash = self.lookahead.take(self.hash(), &piece, self.decided() + piece.count());
@@ -155,11 +155,13 @@ impl<P: Peer> Prefix<P> {
         }
     }
 
-    /// Replaces the lines that must be erased by tombstones. All hashes stay as they are.
+    /// Replaces the records that must be erased by tombstones. All hashes stay as they are.
     pub(crate) fn erase(&mut self, eraser: &dyn Eraser) {
         let mut erased = Vec::new();
         for (index, piece) in self.indexed() {
-            if let Some(batches) = piece.lines().and_then(|lines| lines.erased(eraser, || self.hash_at(index - 1))) {
+            if let Some(batches) =
+                piece.records().and_then(|records| records.erased(eraser, || self.hash_at(index - 1)))
+            {
                 erased.push((index, batches));
             }
         }
@@ -185,8 +187,8 @@ impl<P: Peer> Prefix<P> {
     }
 
     /// Returns the history of the last decided entry.
-    pub(crate) fn regime(&self) -> Option<Regime<P>> {
-        self.lineage.regime()
+    pub(crate) fn history_id(&self) -> Option<HistoryId<P>> {
+        self.lineage.history_id()
     }
 
     pub(crate) fn lineage(&self) -> &Lineage<P> {
@@ -228,10 +230,10 @@ impl<P: Peer> Prefix<P> {
     }
 
     /// Returns a catch-up batch of as many entries after `from` as fit one message, or `None` if nothing is decided.
-    pub(crate) fn batch(&self, from: u64) -> Option<Lesson<P>> {
+    pub(crate) fn batch(&self, from: u64) -> Option<CatchUpBatch<P>> {
         let hash = self.hash_at(from);
         let entries = within_message(self.after(from));
-        Some(Lesson { regime: self.regime()?, from, hash, entries, decided: self.decided() })
+        Some(CatchUpBatch { history_id: self.history_id()?, from, hash, entries, decided: self.decided() })
     }
 
     /// Returns the entries in memory, each piece with the index of its first entry.

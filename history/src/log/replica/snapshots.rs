@@ -11,7 +11,7 @@
 //! 3. After [`Snapshots::written`], it *covers* its entries, which may then leave memory.
 //!
 //! If b later asks for entries that a has dropped, [`Snapshots::send`] gives it the snapshot instead, and b goes on
-//! from there. A *history* is a log with one origin, such as the founding of a group, and a `Regime` is its id.
+//! from there. A *history* is a log with one origin, such as the founding of a group, and a `HistoryId` is its id.
 
 use bytes::Bytes;
 
@@ -24,7 +24,7 @@ use crate::log::message::{LogMessage, Snapshot, SnapshotPiece};
 use crate::log::output::LogEvent;
 use crate::log::piece::Piece;
 use crate::log::replica::prefix::Prefix;
-use crate::{Index, Regime};
+use crate::{HistoryId, Index};
 
 /// The latest snapshot, and the next.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -149,25 +149,26 @@ impl<P: Peer> Snapshots<P> {
         self.latest.as_ref().map_or(0, |snapshot| snapshot.index)
     }
 
-    /// Sends the latest snapshot, if there is one. `regime` is the id of the history that the sender's log belongs to.
-    pub(crate) fn send(&self, to: P, regime: Regime<P>, effects: &mut Effects<P>) {
+    /// Sends the latest snapshot, if there is one. `history_id` is the id of the history that the sender's log belongs
+    /// to.
+    pub(crate) fn send(&self, to: P, history_id: HistoryId<P>, effects: &mut Effects<P>) {
         if let Some(snapshot) = &self.latest {
-            snapshot.send(to, regime, effects);
+            snapshot.send(to, history_id, effects);
         }
     }
 }
 
 impl<P: Peer> Snapshot<P> {
-    /// Sends this snapshot to a peer, in pieces if its deduplication table is too long for one message. `regime` is the
-    /// id of the history that the sender's log belongs to, which may have begun after the snapshot.
-    pub(crate) fn send(&self, to: P, regime: Regime<P>, effects: &mut Effects<P>) {
+    /// Sends this snapshot to a peer, in pieces if its deduplication table is too long for one message. `history_id` is
+    /// the id of the history that the sender's log belongs to, which may have begun after the snapshot.
+    pub(crate) fn send(&self, to: P, history_id: HistoryId<P>, effects: &mut Effects<P>) {
         let rows: Vec<SessionRow> = self.applied.rows().collect();
         // Even an empty table needs one piece, which carries all the rest.
         let piece_count = rows.len().div_ceil(SNAPSHOT_SESSIONS).max(1);
         for number in 0..piece_count {
             let first_row = number * SNAPSHOT_SESSIONS;
             let piece = SnapshotPiece {
-                regime,
+                history_id,
                 index: self.index,
                 hash: self.hash,
                 lineage: self.lineage.clone(),

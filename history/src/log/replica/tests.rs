@@ -27,7 +27,7 @@ fn a_takeover_is_learnt_only_after_the_log_that_it_names() {
         learner.decided()
     };
     let hash = replica(1, "C", "Ca").prefix().hash();
-    let fork = Fork { regime: Regime::founded(0).taken_over(1), index: 2, hash };
+    let fork = Fork { history_id: HistoryId::founded(0).taken_over(1), index: 2, hash };
     assert_eq!(decided_after("Ca", fork), 4);
     assert_eq!(decided_after("Cx", fork), 2, "it names other entries");
     assert_eq!(decided_after("Ca", Fork { index: 3, ..fork }), 2, "it names another index");

@@ -10,14 +10,14 @@
 //!
 //! The *prefix* is the *decided*, or final, part of the log, and the *tail* has the entries that were accepted after
 //! it. The tail is *aligned* if it continues the prefix, and *set aside* if the prefix has gone on without it. A
-//! *history* is a log with one origin, and its id is a `Regime`. A *configuration* is an entry that names the *voters*,
-//! the peers whose disks count towards a quorum. The numbers refer to the [invariants of the
+//! *history* is a log with one origin, and its id is a `HistoryId`. A *configuration* is an entry that names the
+//! *voters*, the peers whose disks count towards a quorum. The numbers refer to the [invariants of the
 //! log](crate::log#invariants).
 
 use super::Replica;
 use super::acceptor::LogState;
 use crate::log::Peer;
-use crate::{Ballot, Regime};
+use crate::{Ballot, HistoryId};
 
 /// What must not go back from one step to the next.
 #[derive(Debug)]
@@ -32,7 +32,7 @@ pub(crate) struct Watermarks<P> {
     /// The number of decided entries.
     decided: u64,
     /// The histories of the prefix and of the accepted log.
-    histories: [Option<Regime<P>>; 2],
+    histories: [Option<HistoryId<P>>; 2],
 }
 
 impl<P: Peer> Watermarks<P> {
@@ -84,7 +84,7 @@ impl<P: Peer> Replica<P> {
             require(acceptor.tail_start() == prefix.decided(), "an aligned tail begins where the prefix ends");
         } else {
             require(acceptor.tail_start() <= prefix.decided(), "a log is set aside within the prefix");
-            require(acceptor.state() == acceptor.state_aside(prefix.base()), "the state describes the log");
+            require(acceptor.state() == acceptor.divergent_state(prefix.base()), "the state describes the log");
         }
         let tail = acceptor.tail_start() + 1..=acceptor.len();
         require(acceptor.configs().keys().all(|index| tail.contains(index)), "undecided voters are in the tail");
@@ -105,9 +105,9 @@ mod tests {
 
     #[test]
     fn no_watermark_may_go_back_but_another_history_may_be_shorter() {
-        let regime = Regime::founded(1_u8);
-        let ballot = Some(Ballot { regime, round: 1, peer: 1 });
-        let histories = [Some(regime); 2];
+        let history_id = HistoryId::founded(1_u8);
+        let ballot = Some(Ballot { history_id, round: 1, peer: 1 });
+        let histories = [Some(history_id); 2];
         let before = Watermarks { promised: ballot, accepted: (ballot, 5), abandoned: ballot, decided: 3, histories };
         for after in [
             Watermarks { promised: None, ..before },
@@ -118,7 +118,7 @@ mod tests {
             assert!(after.regression(&before).is_some(), "{after:?}");
             assert_eq!(before.regression(&after), None);
         }
-        let histories = [Some(Regime::founded(2)); 2];
+        let histories = [Some(HistoryId::founded(2)); 2];
         assert_eq!(Watermarks { accepted: (None, 1), decided: 1, histories, ..before }.regression(&before), None);
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use history::{Ballot, LogEvent, Regime, RunningHash};
+use history::{Ballot, HistoryId, LogEvent, RunningHash};
 
 use super::host::Host;
 use crate::group::Id;
@@ -35,7 +35,7 @@ pub(super) struct Before {
     promised: Option<Ballot<Id>>,
     accepted: (Option<Ballot<Id>>, u64),
     abandoned: Option<Ballot<Id>>,
-    history: Option<Regime<Id>>,
+    history: Option<HistoryId<Id>>,
     decided: u64,
 }
 
@@ -45,8 +45,8 @@ impl Before {
         Self {
             promised: log.promised(),
             accepted,
-            abandoned: log.left(),
-            history: log.regime(),
+            abandoned: log.abandoned(),
+            history: log.history_id(),
             decided: log.decided(),
         }
     }
@@ -55,7 +55,7 @@ impl Before {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Checks {
     /// The running hash at each decided index of each history, and the number of voters that decided it.
-    decided: BTreeMap<(Regime<Id>, u64), (RunningHash, usize)>,
+    decided: BTreeMap<(HistoryId<Id>, u64), (RunningHash, usize)>,
     pub(super) seen: BTreeSet<Seen>,
     pub(super) broken: Option<&'static str>,
 }
@@ -85,7 +85,7 @@ impl Checks {
         }
         if before.decided < host.disk.base {
             self.seen.insert(Seen::Install);
-            self.seen.extend((!host.disk.aside.is_empty()).then_some(Seen::InstallOverAccepted));
+            self.seen.extend((!host.disk.divergent_suffix.is_empty()).then_some(Seen::InstallOverAccepted));
             self.seen.extend(after.history.filter(|history| history.number > 0).map(|_| Seen::InstallAfterTakeover));
         }
     }

@@ -9,7 +9,7 @@ use history::{DiskState, Durable, LogConfig, LogMessage, LogTransmit, Loss};
 use super::checks::{Before, Checks, Seen};
 use super::forgetting::{Forgetting, Rule};
 use super::host::Host;
-use crate::group::{Id, START, line};
+use crate::group::{Id, START, record};
 
 pub(super) const FOUNDERS: [Id; 3] = [0, 1, 2];
 
@@ -188,7 +188,8 @@ impl World {
             for id in self.alive.clone() {
                 self.act(Action::Fetch(id));
             }
-            let has_forked = self.hosts.iter().any(|host| host.log.regime().is_some_and(|history| history.number > 0));
+            let has_forked =
+                self.hosts.iter().any(|host| host.log.history_id().is_some_and(|history| history.number > 0));
             if beat % 20 == 0 && self.alive.len() < self.hosts.len() && !has_forked {
                 // The takeover was interrupted, and the operator repeats it.
                 if self.act(Action::TakeOver(Lost::Nothing)).is_none() && self.forgetting.has_happened() {
@@ -258,7 +259,7 @@ impl World {
     fn propose(&mut self, leader: Id) -> Option<()> {
         self.host(leader).log.established()?;
         self.proposals += 1;
-        let message = line(self.proposals, 0, self.proposals);
+        let message = record(self.proposals, 0, self.proposals);
         self.input(leader, |host| host.log.propose(message.into())).then_some(())
     }
 

@@ -38,7 +38,7 @@ pub(crate) struct Sim {
     /// The share of frames that are lost, in percent.
     loss: u32,
     sessions: u128,
-    lines_delivered: usize,
+    records_delivered: usize,
 }
 
 impl Sim {
@@ -53,7 +53,7 @@ impl Sim {
             last: BTreeMap::new(),
             loss: [0, 0, 5, 30][rng.random_range(0..4)],
             sessions: 0,
-            lines_delivered: 0,
+            records_delivered: 0,
             rng,
         };
         for _ in 0..sim.rng.random_range(2..=5) {
@@ -62,18 +62,18 @@ impl Sim {
         sim
     }
 
-    /// Returns true if a pool may be full for good: nothing here confirms its lines.
+    /// Returns true if a pool may be full for good: nothing here confirms its records.
     pub(crate) fn fills_up(&self) -> bool {
         self.limits != Limits::default()
     }
 
-    /// Returns true if more sessions have lines than a table has room for.
+    /// Returns true if more sessions have records than a table has room for.
     fn table_overflows(&self) -> bool {
         self.limits.sessions < Limits::default().sessions
     }
 
-    pub(crate) fn lines_delivered(&self) -> usize {
-        self.lines_delivered
+    pub(crate) fn records_delivered(&self) -> usize {
+        self.records_delivered
     }
 
     /// Once in a while does something bad.
@@ -95,7 +95,7 @@ impl Sim {
     /// Sometimes somebody says something, sometimes much.
     pub(crate) fn talk(&mut self) {
         let peer = self.any_peer();
-        let lines = match self.rng.random_range(0..20) {
+        let records = match self.rng.random_range(0..20) {
             0..8 => 1,
             8 => 30,
             _ => 0,
@@ -103,7 +103,7 @@ impl Sim {
         if self.peers[peer].paused {
             return;
         }
-        for _ in 0..lines {
+        for _ in 0..records {
             let body = Bytes::from(vec![0; self.rng.random_range(0..100)]);
             // A full pool refuses it.
             let _ = self.peers[peer].pool.say(None, body, self.now);
@@ -140,7 +140,7 @@ impl Sim {
                 self.peers[peer].pool.handle_timeout(self.now);
                 self.drain(peer);
             }
-            // Looking at every line kept is slow, and what is wrong does not go away.
+            // Looking at every record kept is slow, and what is wrong does not go away.
             if self.rng.random_range(0..30) == 0 {
                 self.peers[peer].check.kept(&self.peers[peer].pool, &self.limits);
             }
@@ -151,9 +151,9 @@ impl Sim {
     pub(crate) fn assert_converged(&self) {
         for (a, peer) in self.peers.iter().enumerate() {
             for (b, other) in self.peers.iter().enumerate() {
-                for say in other.pool.lines() {
-                    let had = peer.check.had(say.id.session);
-                    assert!(say.id.number < had, "{a} lacks {} of {b}", say.id);
+                for record in other.pool.records() {
+                    let had = peer.check.had(record.id.session);
+                    assert!(record.id.number < had, "{a} lacks {} of {b}", record.id);
                 }
             }
         }
@@ -166,10 +166,10 @@ impl Sim {
                 Input::Reachable(peer) => pool.handle_reachable(peer, self.now),
                 Input::Unreachable(peer) => pool.handle_unreachable(peer, self.now),
                 Input::Message(from, message) => {
-                    if let Message::Lines(batch) = &message {
-                        for say in batch.lines() {
-                            check.arrive(say.id, self.now);
-                            self.lines_delivered += 1;
+                    if let Message::Records(batch) = &message {
+                        for record in batch.records() {
+                            check.arrive(record.id, self.now);
+                            self.records_delivered += 1;
                         }
                     }
                     pool.handle_message(from, message, self.now);
@@ -289,10 +289,10 @@ impl Sim {
     }
 }
 
-/// Half of the runs reach no bound, a fourth those of lines and bytes, a fourth that of the session table.
+/// Half of the runs reach no bound, a fourth those of records and bytes, a fourth that of the session table.
 fn limits(rng: &mut SmallRng) -> Limits {
     let small = Limits {
-        session_lines: rng.random_range(1..40),
+        session_records: rng.random_range(1..40),
         session_bytes: rng.random_range(500..10_000),
         total_bytes: rng.random_range(1_000..20_000),
         ..Limits::default()

@@ -345,10 +345,11 @@ impl Log {
         Self { table: Table::default(), chat, len: 0 }
     }
 
-    /// Takes the minutes of the backups. Each becomes later fact 21, in the protocol's bytes.
+    /// Takes the minutes of the backups. Each becomes extended fact 21, in the protocol's bytes.
     fn learn_of_restores(&mut self, minutes: &[u64]) {
         let fact = |minute: u64| [&21_u32.to_be_bytes()[..], &(minute * 60_000).to_be_bytes()[..]].concat();
-        let records: Vec<_> = minutes.iter().map(|minute| Record::put(Record::LATER, &fact(*minute), &())).collect();
+        let records: Vec<_> =
+            minutes.iter().map(|minute| Record::put(Record::EXTENDED_FACT, &fact(*minute), &())).collect();
         self.chat = Chat::new(PeerId::new(Uuid::nil()), records, testkit::start());
     }
 

@@ -28,7 +28,7 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use chat::{Chat, Person};
-use group::extension::Extension;
+use group::layer::LayerInput;
 use group::{Direct, Group, Now, Timestamp};
 use history::MessageId;
 use overlay::PeerId;
@@ -79,13 +79,13 @@ pub(crate) struct Devices {
 struct PendingAnswer {
     person: Person,
     to: PeerId,
-    answer: Answer,
+    answer: Owed,
 }
 
 /// `wire_id` is the id under which a message was sent, and `id` is its id in the record. They differ if a sender that
 /// has restarted repeats a message.
 #[derive(Clone, Debug)]
-enum Answer {
+enum Owed {
     /// To a private message. After the sync, it goes on to wait until a device has the message.
     Receipt { wire_id: MessageId, id: MessageId },
     /// To a deposit, which has no `id` if it was refused.
@@ -144,7 +144,7 @@ impl Devices {
         let is_own = false;
         let accepted = self.table.accept(person, Entry::new(private, user, is_own, cx.now.wall), cx.now.wall);
         if let Some(id) = accepted {
-            self.unsynced.push(PendingAnswer { person, to: sender, answer: Answer::Receipt { wire_id, id } });
+            self.unsynced.push(PendingAnswer { person, to: sender, answer: Owed::Receipt { wire_id, id } });
             return;
         }
         // There is no room. The sender's member learns the reason first, and then that the delivery has failed.
@@ -164,7 +164,7 @@ impl Devices {
         let is_served = Owner::find(person, cx.chat, cx.group).is_some();
         let id = if is_served { self.table.accept(person, entry, cx.now.wall) } else { None };
         if from != cx.me() {
-            self.unsynced.push(PendingAnswer { person, to: from, answer: Answer::Deposit { wire_id, id } });
+            self.unsynced.push(PendingAnswer { person, to: from, answer: Owed::Deposit { wire_id, id } });
         }
     }
 
@@ -206,8 +206,8 @@ impl Devices {
     }
 
     /// Takes a message from another member. Returns true if it was from a copy of a record.
-    pub(super) fn handle_envelope(&mut self, extension: &Extension, cx: &mut Context<'_>) -> bool {
-        let Some((from, (person, message))) = envelope::read(extension, TAG_DEVICES) else { return false };
+    pub(super) fn handle_envelope(&mut self, input: &LayerInput, cx: &mut Context<'_>) -> bool {
+        let Some((from, (person, message))) = envelope::read(input, TAG_DEVICES) else { return false };
         // The two members disagree on whether this person exists. The sender tries again until gossip has settled that.
         let Some(owner) = Owner::find(person, cx.chat, cx.group) else { return true };
         let is_standby = matches!(message, Message::Update(ReplicaStatus { wants_standby: true, .. }, _));
@@ -220,7 +220,7 @@ impl Devices {
         }
         let (replica, log) = self.table.open(person);
         if let Some(ack) = replica.handle_message(from, message, &owner, log, cx) {
-            self.unsynced.push(PendingAnswer { person, to: from, answer: Answer::Ack(ack) });
+            self.unsynced.push(PendingAnswer { person, to: from, answer: Owed::Ack(ack) });
         }
         // Unread messages that another member has taken stay even beyond the limit, because they count as delivered.
         self.table.make_room(0);
@@ -232,18 +232,18 @@ impl Devices {
     pub(super) fn handle_synced(&mut self, is_on_disk: bool, cx: &mut Context<'_>) {
         for PendingAnswer { person, to, answer } in std::mem::take(&mut self.syncing) {
             match answer {
-                Answer::Ack(ack) => {
+                Owed::Ack(ack) => {
                     let message = Message::Ack(Ack { is_on_disk, ..ack });
                     envelope::send(vec![to], TAG_DEVICES, &(person, message), cx.outbox);
                 }
-                Answer::Deposit { wire_id, id } => {
+                Owed::Deposit { wire_id, id } => {
                     let custody = match id {
                         Some(id) if is_on_disk => self.custody(person, id).unwrap_or(Custody::Refused),
                         _ => Custody::Refused,
                     };
                     custody::Message::Answer(vec![(wire_id, custody)]).send(vec![to], cx);
                 }
-                Answer::Receipt { wire_id, id } => {
+                Owed::Receipt { wire_id, id } => {
                     // A member without a disk promises no storage, so it still delivers.
                     let has_disk_failed = self.has_disk && !is_on_disk;
                     if has_disk_failed {

@@ -79,7 +79,7 @@ fn has_servers_role(peer: PeerId, group: &Group) -> bool {
     // Only its hello tells an observer from a spare.
     let is_role_known = peer == group.me().id || group.has_hello_of(peer);
     // With fixed voters, every member that has a disk and is no observer is a voter or a spare.
-    is_role_known && !group.is_observer(peer) && (group.charter().is_some() || group.is_headless(peer))
+    is_role_known && !group.is_observer(peer) && (group.initial_config().is_some() || group.is_headless(peer))
 }
 
 fn is_loopback(url: &str) -> bool {

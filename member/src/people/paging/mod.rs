@@ -43,7 +43,7 @@ use std::time::Instant;
 use chat::mention::may_mention;
 use chat::retention::age;
 use chat::{Annotation, Callees, Chat, Person, Record};
-use group::extension::Extension;
+use group::layer::LayerInput;
 use group::{Name, Now, Private, Settings, Timestamp};
 use history::{Earliest as _, MessageId};
 use overlay::PeerId;
@@ -125,8 +125,8 @@ impl Paging {
     }
 
     /// Takes a message from another member. Returns true if it was about paging.
-    pub(super) fn handle_envelope(&mut self, extension: &Extension, cx: &mut Context<'_>) -> bool {
-        let Some((from, message)) = envelope::read(extension, TAG_PAGING) else { return false };
+    pub(super) fn handle_envelope(&mut self, input: &LayerInput, cx: &mut Context<'_>) -> bool {
+        let Some((from, message)) = envelope::read(input, TAG_PAGING) else { return false };
         match message {
             Message::Hello => {
                 if self.pagers.len() >= MAX_IDLE_PAGERS {

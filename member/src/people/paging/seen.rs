@@ -34,7 +34,7 @@ impl Seen {
         }
         // Of the log itself, only the decided entries count.
         for (_index, entry) in (log.base..log.decided).zip(log.entries.iter()) {
-            if let Entry::Line(message) = &*entry {
+            if let Entry::Record(message) = &*entry {
                 seen.add(message.id);
             }
         }

@@ -15,10 +15,10 @@ use crate::command::wire::Concluded;
 use crate::platform::job;
 
 /// How long that process waits with the end of a run.
-const END_PATIENCE: Duration = Duration::from_secs(24 * 60 * 60);
+const END_TIMEOUT: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// The same for a miss. A member that hangs gets one such process for each caller, so they must not pile up.
-const MISS_PATIENCE: Duration = Duration::from_secs(60 * 60);
+const MISS_TIMEOUT: Duration = Duration::from_secs(60 * 60);
 
 /// Sends `finish`, and again to the member's next process if need be. Returns true if the group has confirmed it.
 pub(super) fn end(mut member: Member, mut finish: Value, key: &str, claim: Option<String>, wait: Duration) -> bool {
@@ -30,7 +30,7 @@ pub(super) fn end(mut member: Member, mut finish: Value, key: &str, claim: Optio
     finish["key"] = key.into();
     finish["claim"] = claim.into();
     deliver_within(wait.max(RESTART_TIMEOUT), member.path(), &finish).unwrap_or_else(|| {
-        deliver_later(END_PATIENCE, member.path(), &finish);
+        deliver_later(END_TIMEOUT, member.path(), &finish);
         false
     })
 }
@@ -44,29 +44,30 @@ pub(super) fn miss(socket: &Path, key: &str, reason: &str) {
 
 /// Does the same once the member is back.
 pub(super) fn miss_later(socket: &Path, key: &str, reason: &str) {
-    deliver_later(MISS_PATIENCE, socket, &withdrawal(key, reason));
+    deliver_later(MISS_TIMEOUT, socket, &withdrawal(key, reason));
 }
 
 /// Does the work of the process in the background. Returns true if a member has taken the report.
 pub(crate) fn report_late(socket: &Path, report: &str) -> bool {
-    serde_json::from_str(report).is_ok_and(|(patience, finish)| deliver_within(patience, socket, &finish).is_some())
+    serde_json::from_str(report)
+        .is_ok_and(|(longest_wait, finish)| deliver_within(longest_wait, socket, &finish).is_some())
 }
 
 fn withdrawal(key: &str, reason: &str) -> Value {
     json!({ "do": "finish", "withdraw": true, "key": key, "failed": reason })
 }
 
-fn deliver_later(patience: Duration, socket: &Path, finish: &Value) {
-    let report = json!([patience, finish]).to_string();
+fn deliver_later(longest_wait: Duration, socket: &Path, finish: &Value) {
+    let report = json!([longest_wait, finish]).to_string();
     // The caller says on stderr what has happened, whether or not this works.
     let _ = std::path::absolute(socket).and_then(|socket| job::start_reporter(&socket, &report));
 }
 
-fn deliver_within(patience: Duration, socket: &Path, finish: &Value) -> Option<bool> {
+fn deliver_within(longest_wait: Duration, socket: &Path, finish: &Value) -> Option<bool> {
     let began = Instant::now();
     loop {
         let delivered = Member::connect(socket).ok().and_then(|mut member| deliver(&mut member, finish));
-        if delivered.is_some() || patience <= began.elapsed() {
+        if delivered.is_some() || longest_wait <= began.elapsed() {
             return delivered;
         }
         thread::sleep(RETRY);

@@ -32,14 +32,14 @@ const TEXT: &str = "text/plain; charset=utf-8";
 
 type Content = Either<Full<Bytes>, StreamBody<LocalBoxStream<'static, Result<Frame<Bytes>, Infallible>>>>;
 
-pub(super) type Answer = Response<Content>;
+pub(super) type HttpResponse = Response<Content>;
 
-pub(super) fn json(value: &Value) -> Answer {
+pub(super) fn json(value: &Value) -> HttpResponse {
     whole(StatusCode::OK, JSON, value.to_string())
 }
 
 /// Refuses the request for `target`, or redirects it.
-pub(super) fn refusal(Refusal(status, text): Refusal, target: &Uri) -> Answer {
+pub(super) fn refusal(Refusal(status, text): Refusal, target: &Uri) -> HttpResponse {
     let mut answer = whole(status, TEXT, text);
     if status == StatusCode::MOVED_PERMANENTLY {
         let location = location(target).parse().expect("a URI has no control characters");
@@ -52,7 +52,7 @@ pub(super) fn found(
     Found { index, items, sessions, .. }: Found,
     form: Form,
     unread: &Tally,
-) -> Result<Answer, Refusal> {
+) -> Result<HttpResponse, Refusal> {
     let sizes = items.iter().map(|item| item.key.len() + item.value.len());
     let size = sizes.chain(sessions.iter().map(|it| it.terms.name.len())).map(|size| size + OVERHEAD).sum();
     let mut answer = match form {
@@ -110,7 +110,7 @@ fn keys(mut items: Vec<Arc<Item>>, prefix: usize, separator: String) -> impl Ite
     items.into_iter().map(move |item| json!(item.key[..end(&item.key)]))
 }
 
-fn list(elements: impl Iterator<Item = Value> + 'static, size: usize, unread: &Tally) -> Result<Answer, Refusal> {
+fn list(elements: impl Iterator<Item = Value> + 'static, size: usize, unread: &Tally) -> Result<HttpResponse, Refusal> {
     let elements = elements.enumerate().map(|(nth, element)| format!("{}{element}", if nth == 0 { "" } else { "," }));
     let parts = once("[".to_owned()).chain(elements).chain(once("]".to_owned()));
     if size < STREAM_FROM {
@@ -124,12 +124,12 @@ fn list(elements: impl Iterator<Item = Value> + 'static, size: usize, unread: &T
     Ok(with_head(StatusCode::OK, JSON, Either::Right(StreamBody::new(stream::iter(frames).boxed_local()))))
 }
 
-fn whole(status: StatusCode, kind: &'static str, body: impl Into<Bytes>) -> Answer {
+fn whole(status: StatusCode, kind: &'static str, body: impl Into<Bytes>) -> HttpResponse {
     with_head(status, kind, Either::Left(Full::new(body.into())))
 }
 
 /// The headers keep a browser from taking a value for a page or a script.
-fn with_head(status: StatusCode, kind: &'static str, content: Content) -> Answer {
+fn with_head(status: StatusCode, kind: &'static str, content: Content) -> HttpResponse {
     Response::builder()
         .status(status)
         .header("content-type", kind)

@@ -18,7 +18,7 @@ use uuid::Uuid;
 
 use super::super::guard::{self, Guard};
 use super::super::tally::Tally;
-use super::answer::{self, Answer};
+use super::answer::{self, HttpResponse};
 use super::request::{Call, Refusal, parse};
 use crate::session::client_limit::{ClientLimit, Permit, Purpose};
 
@@ -67,7 +67,7 @@ impl Server {
         parse(&head.method, head.uri.path(), head.uri.query().unwrap_or_default(), body)
     }
 
-    pub(super) async fn answer(&self, call: Call) -> Result<Answer, Refusal> {
+    pub(super) async fn answer(&self, call: Call) -> Result<HttpResponse, Refusal> {
         let starting = || Refusal(StatusCode::INTERNAL_SERVER_ERROR, "this member has not joined its group yet".into());
         let node = self.node.get().ok_or_else(starting)?;
         let value = match call {

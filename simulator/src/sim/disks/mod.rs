@@ -68,11 +68,11 @@ impl Disks {
         self.disks.insert(peer, Disk { contents, ..Disk::default() });
     }
 
-    /// Returns the peers whose disks have a charter or a history.
+    /// Returns the peers whose disks have an initial configuration or a history.
     pub(super) fn in_groups(&self) -> impl Iterator<Item = PeerId> {
         self.disks
             .iter()
-            .filter(|(_, disk)| disk.contents.charter.is_some() || !disk.contents.log.is_empty())
+            .filter(|(_, disk)| disk.contents.initial_config.is_some() || !disk.contents.log.is_empty())
             .map(|(peer, _)| *peer)
     }
 

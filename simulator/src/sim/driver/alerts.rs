@@ -73,6 +73,6 @@ impl Driver<'_> {
 pub(super) fn has_in_memory(group: &Group, id: MessageId) -> bool {
     let history = group.history();
     group.find_recent(id, usize::MAX).is_some()
-        || history.pool().lines().any(|say| say.id == id)
-        || history.log().undecided_lines().any(|batch| batch.ids().any(|accepted| accepted == id))
+        || history.pool().records().any(|record| record.id == id)
+        || history.log().undecided_records().any(|batch| batch.ids().any(|accepted| accepted == id))
 }

@@ -65,7 +65,7 @@ impl Driver<'_> {
             self.check(is_true);
         }
         if let Ok(Verdict::Won(id)) = *verdict {
-            let history = self.group().history().log().regime();
+            let history = self.group().history().log().history_id();
             let is_first = self.invariants().claims.note_won(history, key, (claim, id));
             self.check(is_first);
             let log = self.process.group().history().log();

@@ -53,16 +53,16 @@ impl Driver<'_> {
         let Some(disk) = self.disks.contents(me).filter(|_| invariants.erasure.has_secrets()) else { return Ok(()) };
         let rows = disk.rows(disk.log.decided);
 
-        if let Some(history) = self.process.group().history().log().regime() {
+        if let Some(history) = self.process.group().history().log().history_id() {
             invariants.archive.note_history(history);
         }
         if self.others.trims_logs() {
             invariants.archive.note_trimmed(me);
         }
-        for Row { say, .. } in rows.iter().filter(|row| is_tombstone(&row.say.body)) {
+        for Row { record, .. } in rows.iter().filter(|row| is_tombstone(&row.record.body)) {
             // A member reports its retractions only once it is admitted.
-            if self.process.member().chat().is_retracted(say.id, &invariants.erasure.annotation(say.id)) {
-                invariants.archive.note_retracted(say.id);
+            if self.process.member().chat().is_retracted(record.id, &invariants.erasure.annotation(record.id)) {
+                invariants.archive.note_retracted(record.id);
             }
         }
         invariants.archive.note_stored(me, &rows)?;

@@ -140,7 +140,7 @@ impl Driver<'_> {
 
     /// Notes the history of any answer to a renewal among the frames that are about to be delivered.
     pub(super) fn note_renewal_answers(&mut self, from: PeerId, frames: &[Bytes]) {
-        let header = group::extension::header(member::TAG_RENEWAL);
+        let header = group::layer::header(member::TAG_RENEWAL);
         let is_answer = |frame: &Bytes| frame.strip_prefix(&header[..]).is_some_and(|it| it.starts_with(&RENEWED));
         if frames.iter().any(is_answer) {
             let me = self.process.info.id;

@@ -117,7 +117,7 @@ impl Driver<'_> {
             Input::CopiedExtra(file, size) => self.finish_extra_copy(file, size),
             Input::ReportCopy { to, request, file } => self.report_copy(to, request, file),
             Input::Presence(found) => self.step_member(|member, now| member.handle_presence(Some(found), now)),
-            Input::Patience(links) => self.step(|group, now| group.handle_patience(&links, now)),
+            Input::AdaptiveTimeout(links) => self.step(|group, now| group.handle_adaptive_timeout(&links, now)),
             Input::DiskProgress(synced_in) => {
                 if self.sample_disk(synced_in) {
                     self.flush();
@@ -216,7 +216,7 @@ impl Driver<'_> {
         let Some(disk) = self.disks.get_mut(self.process.info.id) else { return };
         let Some(inputs) = disk.complete(self.scheduler, self.process.pid) else { return };
         let (id, log) = (self.process.info.id, &disk.contents().log);
-        let verdict = self.observer.invariants_mut().logs.advance.note_written(id, log.promised, log.left);
+        let verdict = self.observer.invariants_mut().logs.advance.note_written(id, log.promised, log.abandoned);
         let has_erased = inputs.iter().any(|input| matches!(input, Input::Erased));
         let verdict = verdict.and_then(|()| self.check_disk(has_erased));
         self.check(verdict);
@@ -362,7 +362,7 @@ impl Driver<'_> {
 
     /// Tells the invariants that this process has sent a message, before any output about it.
     pub(super) fn note_said(&mut self, id: MessageId, said: Said) {
-        let is_fellow = |group: &Group| group.is_member() && group.charter() == self.group().charter();
+        let is_fellow = |group: &Group| group.is_member() && group.initial_config() == self.group().initial_config();
         let members = self.everyone().filter(|process| is_fellow(process.group()));
         let members: Vec<_> = members.map(|process| process.pid.run).collect();
         let invariants = self.observer.invariants_mut();
@@ -422,7 +422,7 @@ impl Driver<'_> {
 
     /// Returns the history of the process, which the invariants may not have heard of before this step.
     fn history(&mut self) -> History {
-        let history = self.group().history().log().regime();
+        let history = self.group().history().log().history_id();
         self.invariants().note_history(history);
         history
     }

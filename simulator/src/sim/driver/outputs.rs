@@ -37,7 +37,7 @@ impl Driver<'_> {
             NetAction::Send(to, outgoing) => self.send(&to, &outgoing),
             NetAction::SendEnvelope { to, tag, content } => match tag {
                 member::TAG_RENEWAL => self.send_renewal(to[0], &content),
-                chat::TAG_LATER_FACTS => self.send_later_facts(&to, content),
+                chat::TAG_EXTENDED_FACTS => self.send_later_facts(&to, content),
                 member::TAG_DEVICES | group::tags::TAG_DEPOSITS => self.send_copy(to, tag, &content),
                 _ => self.send_envelope(&to, tag, &content),
             },
@@ -82,7 +82,7 @@ impl Driver<'_> {
                 self.report(Output::Disk(action));
             }
             DiskAction::StoreArchive(page) => self.submit(Job::StoreArchive(page)),
-            DiskAction::StoreCharter(charter) => self.submit(Job::Charter(charter)),
+            DiskAction::StoreInitialConfig(initial_config) => self.submit(Job::InitialConfig(initial_config)),
             DiskAction::StoreOrigin(_) if !has_disk => self.input_after(Duration::ZERO, Input::Stored),
             DiskAction::StoreOrigin(origin) => self.submit(Job::Origin(origin)),
             DiskAction::StoreWitness { record, is_urgent } => {

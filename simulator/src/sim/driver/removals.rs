@@ -28,7 +28,7 @@ const CONTENT: [&str; 13] = [
 const CONTENT_TAGS: [u16; 2] = [3, 7];
 
 fn has_content(frame: &Frame) -> bool {
-    let has_tag = |tag| frame.bytes.starts_with(&group::extension::header(tag));
+    let has_tag = |tag| frame.bytes.starts_with(&group::layer::header(tag));
     CONTENT.contains(&frame.kind) || CONTENT_TAGS.into_iter().any(has_tag)
 }
 

@@ -42,14 +42,14 @@ impl Driver<'_> {
         }
         self.observer.trace().echo_message(outgoing);
         let bytes = outgoing.to_frame().unwrap_or_else(|error| self.fail(&format!("{kind} cannot be sent: {error}")));
-        let kind = if bytes.starts_with(&group::extension::header(TAG_LEVELS)) { "Levels" } else { kind };
+        let kind = if bytes.starts_with(&group::layer::header(TAG_LEVELS)) { "Levels" } else { kind };
         self.send_frame(to, Frame { kind, class, bytes: bytes.into() });
     }
 
     /// Sends an envelope of a layer above the group.
     pub(super) fn send_envelope(&mut self, to: &[PeerId], tag: u16, content: &[u8]) {
         let kind = match tag {
-            chat::TAG_CHAT | chat::TAG_LATER_FACTS => "Chat",
+            chat::TAG_CHAT | chat::TAG_EXTENDED_FACTS => "Chat",
             member::TAG_WORK => "Candidacy",
             member::TAG_CLOCK => "Clock",
             member::TAG_RENEWAL => "Session",
@@ -66,7 +66,7 @@ impl Driver<'_> {
             chat::TAG_ANSWER => "Response",
             _ => "Offer",
         };
-        let bytes = [&group::extension::header(tag)[..], content].concat().into();
+        let bytes = [&group::layer::header(tag)[..], content].concat().into();
         self.send_frame(to, Frame { kind, class: member::envelope_class(tag), bytes });
     }
 
@@ -281,7 +281,7 @@ impl Driver<'_> {
         self.process.overlay.handle_link_down(remote.id, why, now);
         if self.process.links.get(&remote.id) == Some(&end) {
             self.process.links.remove(&remote.id);
-            self.process.peering.note_last_link(&remote, self.network.patience(end, now));
+            self.process.peering.note_last_link(&remote, self.network.adaptive_timeout(end, now));
             self.process.peering.handle_link_down(remote.id, why, now);
         }
         self.flush();

@@ -52,9 +52,9 @@ pub enum Mutation {
     /// A member with an empty disk founds a group by itself, although the voters are fixed.
     FreeFounding,
     /// A member that starts again has forgotten that the voters are fixed.
-    ForgottenCharter,
-    /// A restored member keeps the charter or the origin of its backup.
-    KeptCharter,
+    ForgottenInitialConfig,
+    /// A restored member keeps the initial configuration or the origin of its backup.
+    KeptInitialConfig,
     /// A successor does not wait for the time that a job takes to stop.
     NoStopping,
     /// Fencing tokens come from the wall clock.

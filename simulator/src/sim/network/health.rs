@@ -28,9 +28,9 @@ impl Network {
             if end.side == Side::Dialler && !self.links[end.link].is_silent {
                 self.measure(end, now);
             }
-            self.is_patient |= self.patience(end, now) > TIMEOUT;
+            self.is_patient |= self.adaptive_timeout(end, now) > TIMEOUT;
         }
-        process.links.iter().map(|(peer, end)| (*peer, self.patience(*end, now))).collect()
+        process.links.iter().map(|(peer, end)| (*peer, self.adaptive_timeout(*end, now))).collect()
     }
 
     pub(super) fn measure(&mut self, end: LinkEnd, now: Instant) {
@@ -39,7 +39,7 @@ impl Network {
             |from, to| if let Verdict::Far(time) = self.routes.verdict(from, to) { *time } else { Duration::ZERO };
         let queues = self.bottlenecks.values().flat_map(|it| end.both().map(|to| it.urgent_delay(to)));
         let round_trip = far(a, b) + far(b, a) + queues.sum::<Duration>();
-        self.links[end.link].patience.measure(round_trip, now);
+        self.links[end.link].adaptive_timeout.measure(round_trip, now);
     }
 
     /// Re-evaluates whether a link has gone silent. If so, both ends will time out.
@@ -55,7 +55,7 @@ impl Network {
         link.generation += 1;
         for end in end.both() {
             // The last heartbeat arrived up to one interval ago.
-            self.schedule_timeout(scheduler, end, self.patience(end, scheduler.now()) - HEARTBEAT);
+            self.schedule_timeout(scheduler, end, self.adaptive_timeout(end, scheduler.now()) - HEARTBEAT);
         }
     }
 
@@ -74,8 +74,8 @@ impl Network {
     }
 
     /// Returns how long a link may be silent.
-    pub(crate) fn patience(&self, end: LinkEnd, now: Instant) -> Duration {
-        self.links[end.link].patience.at(TIMEOUT, now)
+    pub(crate) fn adaptive_timeout(&self, end: LinkEnd, now: Instant) -> Duration {
+        self.links[end.link].adaptive_timeout.at(TIMEOUT, now)
     }
 
     /// Returns true if no news of the topology has moved since `since`, and nobody relies on a silent link.
@@ -86,14 +86,14 @@ impl Network {
     }
 
     fn misses_heartbeats(&self, processes: &Processes, end: LinkEnd, now: Instant) -> bool {
-        let ((a, b), patience) = (self.route_to(end), self.patience(end, now));
+        let ((a, b), adaptive_timeout) = (self.route_to(end), self.adaptive_timeout(end, now));
         let delay = |from, to| match self.routes.verdict(from, to) {
-            Verdict::Drop => patience,
+            Verdict::Drop => adaptive_timeout,
             Verdict::Far(time) => *time,
             Verdict::Delay(range) => range.end,
             _ => Duration::ZERO,
         };
         !end.both().into_iter().all(|end| processes.is_awake(self.pid(end)))
-            || delay(a, b) + delay(b, a) + HEARTBEAT >= patience
+            || delay(a, b) + delay(b, a) + HEARTBEAT >= adaptive_timeout
     }
 }

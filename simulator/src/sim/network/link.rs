@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::rc::Rc;
 use std::time::Instant;
 
-use overlay::{Class, DialId, Patience, PeerId, PeerInfo};
+use overlay::{AdaptiveTimeout, Class, DialId, PeerId, PeerInfo};
 
 use crate::sim::ids::Pid;
 use crate::sim::payload::Payload;
@@ -17,7 +17,7 @@ pub(super) struct Link {
     /// The dial that opened it, until the dialler has learnt the outcome.
     pub(super) dial: Option<DialId>,
     pub(super) expected: Option<PeerId>,
-    pub(super) patience: Patience,
+    pub(super) adaptive_timeout: AdaptiveTimeout,
     /// True while heartbeats do not get through in time.
     pub(super) is_silent: bool,
     /// Counts changes of `is_silent`, to recognise stale timeouts.

@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
-use overlay::{Class, Connection, DialError, DialId, MAX_PATIENCE, Patience, PeerId, PeerInfo, Refusal};
+use overlay::{AdaptiveTimeout, Class, Connection, DialError, DialId, MAX_TIMEOUT_FACTOR, PeerId, PeerInfo, Refusal};
 
 use self::bottleneck::Bottleneck;
 use self::link::{End, Link};
@@ -135,7 +135,7 @@ impl Network {
             ends: [dialler, acceptor].map(|process| End::new(process, scheduler.now())),
             dial: Some(connection.dial),
             expected: connection.expected,
-            patience: Patience::default(),
+            adaptive_timeout: AdaptiveTimeout::default(),
             is_silent: false,
             generation: 0,
         });
@@ -258,7 +258,7 @@ impl Network {
     /// Returns true if the queue towards an end is still long, and drains so slowly that the sender gives up.
     pub(super) fn check_backlog(&mut self, to: LinkEnd, rate: u64, now: Instant) -> bool {
         self.end_mut(to).is_backlogged = false;
-        rate * (TIMEOUT * MAX_PATIENCE).as_secs() < PROGRESS && self.end(to).backlog(rate, now) > HIGH_WATER
+        rate * (TIMEOUT * MAX_TIMEOUT_FACTOR).as_secs() < PROGRESS && self.end(to).backlog(rate, now) > HIGH_WATER
     }
 
     /// Sends what a partition has stalled, if it has healed.

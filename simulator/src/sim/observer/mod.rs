@@ -69,7 +69,7 @@ impl Observer {
 
     /// Checks an output against everything reported before.
     pub(super) fn check_output(&mut self, process: &Process, output: &Output, now: Instant) -> Verdict {
-        self.invariants.look_for_leaps(process.pid.run, process.group(), now);
+        self.invariants.look_for_snapshot_installs(process.pid.run, process.group(), now);
         self.invariants.hear(process.pid.run, process.group().history().log(), output, now)
     }
 
@@ -116,28 +116,28 @@ impl Observer {
     pub(super) fn check_voters(&mut self, process: &Process, others: &Processes, disks: &Disks) -> Verdict {
         let Some(fixed) = others.founders().map(<[_]>::len) else { return Ok(()) };
         let log = process.group().history().log();
-        self.invariants.note_history(log.regime());
+        self.invariants.note_history(log.history_id());
         let services = &mut self.invariants.services;
-        services.note_accepted(log.me(), log.accepted_regime(), log.accepted_len());
+        services.note_accepted(log.me(), log.accepted_history(), log.accepted_len());
         // A voter that sets a takeover aside has left it too, once it has saved a later state of the old history.
         let is_past_fork =
             disks.contents(log.me()).is_some_and(|disk| disk.log.fork.is_some_and(|fork| fork < disk.saved.index()));
-        if is_past_fork && log.accepted_regime() != log.regime() {
+        if is_past_fork && log.accepted_history() != log.history_id() {
             services.note_reverted(log.me(), log.accepted_len());
         }
-        let Some((regime, (_, config))) = log.regime().zip(log.config()) else { return Ok(()) };
+        let Some((history_id, (_, config))) = log.history_id().zip(log.config()) else { return Ok(()) };
         // The first entry follows from the initial configuration alone, and a snapshot has none.
         if let Some(index) = history::Index::new(log.decided()).filter(|index| index.number() > 1)
             && let Some(entry) = log.get(index)
         {
-            services.note_confirmed(log.regime(), index.number(), entry, config.voters.len());
+            services.note_confirmed(log.history_id(), index.number(), entry, config.voters.len());
         }
         let origin = others.state_origin(process);
         let holders =
             |(index, entry)| disks.all().filter(|disk| disk.gives_state_at(log, index, entry, origin)).count();
-        let holders = services.latest(log.regime()).map(holders);
-        services.note_history(regime)?;
-        services.check_floor(log.regime(), fixed, config.voters.len(), holders)?;
+        let holders = services.latest(log.history_id()).map(holders);
+        services.note_history(history_id)?;
+        services.check_floor(log.history_id(), fixed, config.voters.len(), holders)?;
         services.voters().map_or(Ok(()), |count| self.invariants.voters.note_confirmed(count))
     }
 
@@ -196,7 +196,7 @@ pub(super) fn holds_lease(process: &Process, mutations: &Mutations, now: Instant
 
 /// Checks that no other member of the same history, even a paused one, holds the lease while this one does.
 pub(super) fn check_lease(process: &Process, others: &Processes, mutations: &Mutations, now: Instant) -> Verdict {
-    let history = |process: &Process| process.group().history().log().regime();
+    let history = |process: &Process| process.group().history().log().history_id();
     let is_rival = |other: &&Process| holds_lease(other, mutations, now) && history(other) == history(process);
     if holds_lease(process, mutations, now)
         && let Some(rival) = others.iter().find(is_rival)

@@ -296,10 +296,10 @@ impl Processes {
             setup.work = workload.setup();
             setup.announces = workload.announces;
             setup.service.is_observer = workload.is_observer;
-            if !settings.seeds.is_empty() && !mutations.has(&Mutation::ForgottenCharter) {
+            if !settings.seeds.is_empty() && !mutations.has(&Mutation::ForgottenInitialConfig) {
                 setup.service.voters = founders.len().try_into().ok();
                 setup.service.stopping = if mutations.has(&Mutation::NoStopping) { Duration::ZERO } else { STOPPING };
-                setup.service.charter.clone_from(&disk.charter);
+                setup.service.initial_config.clone_from(&disk.initial_config);
                 setup.service.level = disk.level;
                 setup.service.remembered = self.last_addresses();
             }

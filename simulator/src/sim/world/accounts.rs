@@ -122,7 +122,7 @@ impl World {
         let now = self.scheduler.now();
         for process in self.processes.iter() {
             let mut rows = self.disks.contents(process.info.id).map(|disk| disk.records()).unwrap_or_default();
-            rows.retain(|row| row.kind != Record::LATER);
+            rows.retain(|row| row.kind != Record::EXTENDED_FACT);
             let mut older = Chat::new(process.info.id, rows, now);
             older.set_secrets(self.processes.secrets(), now);
             for guests in [&process.application.guests, older.guests()] {

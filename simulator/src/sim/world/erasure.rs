@@ -14,7 +14,7 @@ use crate::sim::disks::Contents;
 use crate::sim::{HEARTBEAT, HostId};
 
 /// The longest time for facts to spread, holes to be filled and secrets to be erased.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 impl World {
     /// Sends a message with a secret.
@@ -58,7 +58,7 @@ impl World {
     /// Waits until the members of one group have erased all that any of them knows to be obsolete, and have the same
     /// other messages on their disks.
     pub fn must_finish_erasing(&mut self, hosts: &[HostId]) {
-        self.run_until(PATIENCE, HEARTBEAT, |world| world.check_erased(hosts).is_ok());
+        self.run_until(TIMEOUT, HEARTBEAT, |world| world.check_erased(hosts).is_ok());
         self.check(self.check_erased(hosts));
     }
 

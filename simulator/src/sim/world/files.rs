@@ -59,7 +59,7 @@ impl World {
                 files: &process.application.files,
                 has_room: world.workload(process.pid.host).has_room_for_files,
                 has_disk: world.has_disk(process.pid.host),
-                is_voter: process.group().charter().is_some()
+                is_voter: process.group().initial_config().is_some()
                     && process.group().history().log().voters().contains(&process.info.id),
             });
             world.invariants().copies.check_at_rest(&stores.collect::<Vec<_>>())

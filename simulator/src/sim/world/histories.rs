@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use group::Timestamp;
-use history::Regime;
+use history::HistoryId;
 use overlay::PeerId;
 use uuid::Uuid;
 
@@ -42,10 +42,10 @@ impl World {
         self.crash(host);
         self.log(format_args!("{host} is restored to #{}", backup.contents.log.decided));
         let mut contents = backup.contents.clone();
-        if !self.mutations.has(&Mutation::KeptCharter) {
+        if !self.mutations.has(&Mutation::KeptInitialConfig) {
             let hash = contents.last_hash();
-            match &mut contents.charter {
-                Some(charter) => *charter = charter.restored(backup.taken_at, hash),
+            match &mut contents.initial_config {
+                Some(initial_config) => *initial_config = initial_config.restored(backup.taken_at, hash),
                 None => {
                     contents.origin =
                         Some(contents.origin.unwrap_or_default().restored(self.scheduler.skewed(0).wall, hash))
@@ -59,8 +59,8 @@ impl World {
     }
 
     /// Returns the history of the entries that a process has confirmed.
-    pub fn history(&self, host: HostId) -> Option<Regime<PeerId>> {
-        self.group(host)?.history().log().regime()
+    pub fn history(&self, host: HostId) -> Option<HistoryId<PeerId>> {
+        self.group(host)?.history().log().history_id()
     }
 
     /// Fails unless the history of these members has all chat that any of them ever confirmed. They must be at rest.

@@ -221,8 +221,8 @@ impl World {
         self.scheduler.after(HEARTBEAT, Event::Heartbeat);
         if self.network.begin_measuring() {
             self.drive_all(|driver| {
-                let patience = driver.network.measure_links(driver.process, driver.scheduler.now());
-                driver.input(Input::Patience(patience));
+                let adaptive_timeout = driver.network.measure_links(driver.process, driver.scheduler.now());
+                driver.input(Input::AdaptiveTimeout(adaptive_timeout));
             });
         }
         self.note_loss();

@@ -10,13 +10,13 @@ use super::World;
 use crate::sim::HostId;
 
 /// How long the shell waits for a reply.
-const PATIENCE: Duration = Duration::from_secs(7);
+const TIMEOUT: Duration = Duration::from_secs(7);
 
 /// The longest that a member lets a write take before its disk counts as hung.
 const LONGEST_WRITE: Duration = Duration::from_secs(20);
 
 /// The longest that a member may take for its verdict on a message.
-const SAY_PATIENCE: Duration = Duration::from_secs(26);
+const SAY_TIMEOUT: Duration = Duration::from_secs(26);
 
 const STEP: Duration = Duration::from_millis(5);
 
@@ -43,7 +43,7 @@ impl World {
         let message = self.say(host, 100)?;
         let begin = |member: &mut Member, request, now| member.settle_message(request, message, now);
         let request = self.command(host, |client| client.inquire(begin))??;
-        let answer = self.await_answer_within(SAY_PATIENCE, host, request)?;
+        let answer = self.await_answer_within(SAY_TIMEOUT, host, request)?;
         let Answer::MessageSettled(outcome) = answer else { unreachable!("it has one kind") };
         if outcome.is_ok() && self.has_disk(host) && !self.disks.all().any(|disk| disk.has_message(message)) {
             self.fail(&format!("stored message: {message} is reported as stored, but no disk has it"));
@@ -59,7 +59,7 @@ impl World {
 
     /// Fails if a process that still runs has not answered in time.
     fn await_answer(&mut self, host: HostId, request: u64) -> Option<Answer> {
-        self.await_answer_within(PATIENCE, host, request)
+        self.await_answer_within(TIMEOUT, host, request)
     }
 
     fn await_answer_within(&mut self, limit: Duration, host: HostId, request: u64) -> Option<Answer> {

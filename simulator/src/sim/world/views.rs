@@ -230,10 +230,10 @@ impl World {
     pub fn stored_messages(&self, host: HostId) -> BTreeMap<u64, MessageId> {
         let mut messages = BTreeMap::new();
         for (index, entry) in self.disk(host).into_iter().flat_map(|disk| disk.contents().stored_entries()) {
-            if let history::Entry::Line(say) = &*entry
-                && group::body::Body::is_line(&say.body)
+            if let history::Entry::Record(record) = &*entry
+                && group::body::Body::is_line(&record.body)
             {
-                messages.insert(index, say.id);
+                messages.insert(index, record.id);
             }
         }
         messages
@@ -249,7 +249,7 @@ impl World {
     pub fn stores_text_of(&self, host: HostId, id: MessageId) -> bool {
         let mut entries = self.disk(host).into_iter().flat_map(|disk| disk.contents().stored_entries());
         entries.any(|(_, entry)| match &*entry {
-            history::Entry::Line(say) => say.id == id && !history::is_tombstone(&say.body),
+            history::Entry::Record(record) => record.id == id && !history::is_tombstone(&record.body),
             _ => false,
         })
     }

@@ -250,9 +250,9 @@ impl Plan {
         self.crashes = 0;
         std::mem::take(&mut self.returns).into_keys().for_each(|host| self.start(host));
         self.complete_site();
-        let charter = |host: HostId| self.world.group(host).and_then(|group| group.charter());
+        let initial_config = |host: HostId| self.world.group(host).and_then(|group| group.initial_config());
         let mut members = self.world.running();
-        members.retain(|host| !self.site.contains(host) && charter(*host) == charter(self.site[0]));
+        members.retain(|host| !self.site.contains(host) && initial_config(*host) == initial_config(self.site[0]));
         // A removed host may not have exited yet.
         members.retain(|host| !self.world.knows_removal(self.site[0], *host));
         members.extend(&self.site);

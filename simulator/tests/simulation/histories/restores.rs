@@ -9,8 +9,8 @@ use super::{
 use crate::services::{SECOND, must_catch};
 
 #[test]
-fn a_laptop_that_wakes_after_a_restore_changes_nothing_unless_the_charter_was_kept() {
-    must_catch("separate restores", Mutation::KeptCharter, |mutation| {
+fn a_laptop_that_wakes_after_a_restore_changes_nothing_unless_the_initial_config_was_kept() {
+    must_catch("separate restores", Mutation::KeptInitialConfig, |mutation| {
         let (mut world, voters) = found(1, Memory::default(), true);
         world.fail_quietly();
         mutation.into_iter().for_each(|mutation| world.mutate(mutation));

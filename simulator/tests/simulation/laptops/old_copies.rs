@@ -69,7 +69,7 @@ fn an_old_copy_changes_nothing_whoever_is_there_to_see_it() {
 
 #[test]
 fn a_drill_and_the_live_group_stay_apart_unless_the_origin_was_kept() {
-    must_catch("separate restores", Mutation::KeptCharter, |mutation| {
+    must_catch("separate restores", Mutation::KeptInitialConfig, |mutation| {
         let (mut world, live) = crew(1, 2);
         world.fail_quietly();
         mutation.into_iter().for_each(|mutation| world.mutate(mutation));

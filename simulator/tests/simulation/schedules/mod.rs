@@ -24,7 +24,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
 
-use ::history::Regime;
+use ::history::HistoryId;
 use overlay::PeerId;
 use simulator::sim::{HostId, World};
 
@@ -72,12 +72,12 @@ fn has_quorum(world: &World, host: HostId) -> bool {
 }
 
 /// Returns the history of somebody's log.
-fn history_of(world: &World, host: HostId) -> Option<Regime<PeerId>> {
-    world.group(host).and_then(|group| group.history().log().regime())
+fn history_of(world: &World, host: HostId) -> Option<HistoryId<PeerId>> {
+    world.group(host).and_then(|group| group.history().log().history_id())
 }
 
 /// Everybody's log is of this history.
-fn must_be_of(world: &World, history: Option<Regime<PeerId>>) {
+fn must_be_of(world: &World, history: Option<HistoryId<PeerId>>) {
     for host in world.running() {
         if history_of(world, host) != history {
             world.fail(&format!("{host} is not of {history:?}"));

@@ -112,7 +112,7 @@ fn a_group_reaches_level_3_or_4_by_itself_even_if_its_founders_restart_meanwhile
         hosts.iter().for_each(|host| world.crash(*host));
         recover(&mut world, &hosts);
         world.run(SECOND);
-        // Founders that all die just after they have sealed their charter forget that the group is new.
+        // Founders that all die just after they have sealed their initial configuration forget that the group is new.
         let levels: Vec<_> = hosts.iter().map(|host| world.group(*host).unwrap().level()).collect();
         assert!(levels.iter().all(|level| *level == levels[0] && Level::THREE <= *level), "{restart_after}");
     }

@@ -5,7 +5,7 @@
 
 use super::Request;
 use crate::log::entry::{Peer, RunningHash};
-use crate::log::message::Lesson;
+use crate::log::message::CatchUpBatch;
 use crate::log::replica::prefix::Prefix;
 
 /// A search in which `floor <= probe <= shared`.
@@ -45,7 +45,7 @@ impl Search {
     }
 
     /// Compares the logs where an answer begins: at the probe, or at the end of the other log if that is shorter.
-    pub(super) fn compare<P: Peer>(self, batch: &Lesson<P>, prefix: &Prefix<P>) -> Finding {
+    pub(super) fn compare<P: Peer>(self, batch: &CatchUpBatch<P>, prefix: &Prefix<P>) -> Finding {
         if batch.from > self.probe {
             return Finding::Unrequested;
         }

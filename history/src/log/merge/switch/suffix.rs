@@ -1,7 +1,7 @@
 //! The part of another history's log that will replace the end of the own log.
 
 use super::Request;
-use crate::Regime;
+use crate::HistoryId;
 use crate::log::entries::Entries;
 use crate::log::entry::{Peer, RunningHash};
 use crate::log::limits::MAX_MESSAGE_BYTES;
@@ -32,9 +32,9 @@ impl<P: Peer> Suffix<P> {
     }
 
     /// Begins at a snapshot of the other log, which may be older than its history `target`.
-    pub(super) fn after_snapshot(snapshot: Snapshot<P>, target: Regime<P>, prefix: &Prefix<P>) -> Self {
+    pub(super) fn after_snapshot(snapshot: Snapshot<P>, target: HistoryId<P>, prefix: &Prefix<P>) -> Self {
         let hash = snapshot.hash;
-        let reaches_target = snapshot.lineage.regime() == Some(target);
+        let reaches_target = snapshot.lineage.history_id() == Some(target);
         let anchor = if prefix.hash_at(snapshot.index) == Some(hash) {
             // Installing the snapshot would only discard the same entries that it covers.
             Anchor::Common(snapshot.index)
@@ -45,7 +45,7 @@ impl<P: Peer> Suffix<P> {
     }
 
     /// Appends the other log's next entries. The anchor moves up to the last of them that the own log shares.
-    pub(super) fn extend(&mut self, entries: &Entries<P>, target: Regime<P>, prefix: &Prefix<P>) {
+    pub(super) fn extend(&mut self, entries: &Entries<P>, target: HistoryId<P>, prefix: &Prefix<P>) {
         let mut own_hash: Option<RunningHash> = None;
         for entry in entries.iter() {
             let index = self.end() + 1;

@@ -10,11 +10,11 @@ use crate::log::piece::Piece;
 use crate::log::replica::histories::Anchor;
 
 /// Returns the history to adopt.
-fn other_regime() -> Regime<u8> {
-    Regime { number: 1, by: std::cmp::Reverse(2) }
+fn other_history() -> HistoryId<u8> {
+    HistoryId { number: 1, by: std::cmp::Reverse(2) }
 }
 
-fn source(history: Regime<u8>) -> HistorySource<u8> {
+fn source(history: HistoryId<u8>) -> HistorySource<u8> {
     HistorySource { history, peer: 2 }
 }
 
@@ -32,7 +32,7 @@ fn prefix(tags: &[u16]) -> Prefix<u8> {
 /// Returns a log with the entries `tags`, then the start of the other history, then the entries `later`.
 fn parted(tags: &[u16], later: &[u16]) -> Prefix<u8> {
     let mut prefix = prefix(tags);
-    let fork = Fork { regime: other_regime(), index: prefix.decided(), hash: prefix.hash() };
+    let fork = Fork { history_id: other_history(), index: prefix.decided(), hash: prefix.hash() };
     prefix.push(Entry::Config(Config { voters: vec![2], tie_breaker: 2, fork: Some(fork) }).into());
     later.iter().for_each(|tag| _ = prefix.push(note(*tag)));
     prefix
@@ -52,19 +52,19 @@ fn snapshot(prefix: &Prefix<u8>, index: u64) -> Snapshot<u8> {
     }
 }
 
-fn answer(other: &Prefix<u8>, asked: u64, hash: RunningHash, most: usize) -> Lesson<u8> {
+fn answer(other: &Prefix<u8>, asked: u64, hash: RunningHash, most: usize) -> CatchUpBatch<u8> {
     let from = asked.min(other.decided());
     let mine = other.hash_at(from);
     let agrees = from == asked && mine == Some(hash) || mine.is_none();
     let entries = if agrees { other.after(from).take(most).collect() } else { Entries::default() };
-    Lesson { regime: other_regime(), from, hash: mine, entries, decided: other.decided() }
+    CatchUpBatch { history_id: other_history(), from, hash: mine, entries, decided: other.decided() }
 }
 
 /// Returns an answer from the other's disk, which has no hashes.
-fn from_store(other: &Prefix<u8>, from: u64) -> Lesson<u8> {
+fn from_store(other: &Prefix<u8>, from: u64) -> CatchUpBatch<u8> {
     let entries = other.after(from).collect();
     let decided = other.decided();
-    Lesson { regime: other_regime(), from, hash: None, entries, decided }
+    CatchUpBatch { history_id: other_history(), from, hash: None, entries, decided }
 }
 
 struct Found {
@@ -77,7 +77,7 @@ struct Found {
 
 /// Runs a switch to its end, with at most `most` entries in each answer.
 fn found(mine: &Prefix<u8>, other: &Prefix<u8>, most: usize) -> Found {
-    let mut switch = HistorySwitch::new(source(other_regime()), u64::MAX, mine);
+    let mut switch = HistorySwitch::new(source(other_history()), u64::MAX, mine);
     let mut asked = 0;
     while !switch.is_ready() {
         let Request { from, hash } = switch.request(mine);
@@ -110,7 +110,7 @@ fn a_takeover_gives_way_to_the_history_that_it_left() {
     let mine = parted(&all[..30], &[100, 101]);
     let other = prefix(&all);
     for most in [1, 7, 100] {
-        let mut switch = HistorySwitch::new(source(other.regime().unwrap()), 31, &mine);
+        let mut switch = HistorySwitch::new(source(other.history_id().unwrap()), 31, &mine);
         for _ in 0..100 {
             if switch.is_ready() {
                 break;
@@ -134,7 +134,7 @@ fn what_was_decided_before_a_takeover_stays_where_the_other_does_not_know_of_it_
     let all: Vec<u16> = (0..40).collect();
     let mine = parted(&all[..30], &[100, 101]);
     let other = prefix(&all[..20]);
-    let mut switch = HistorySwitch::new(source(other.regime().unwrap()), 31, &mine);
+    let mut switch = HistorySwitch::new(source(other.history_id().unwrap()), 31, &mine);
     let Request { from, hash } = switch.request(&mine);
     assert_eq!(switch.on_batch(&answer(&other, from, hash, 100), &mine), Progress::Advanced);
     assert!(switch.is_ready());
@@ -168,7 +168,7 @@ fn entries_from_the_others_store_follow_the_last_place_that_both_lineages_share(
     let all: Vec<u16> = (0..40).collect();
     let mine = prefix(&all[..20]);
     let whole = parted(&all[..20], &all[20..]);
-    let mut switch = HistorySwitch::new(source(other_regime()), 21, &mine);
+    let mut switch = HistorySwitch::new(source(other_history()), 21, &mine);
     let from = switch.request(&mine).from;
     assert_eq!(switch.on_batch(&from_store(&whole, from), &mine), Progress::Advanced);
     assert!(switch.is_ready());
@@ -181,8 +181,9 @@ fn where_no_place_is_known_to_be_the_same_the_others_store_is_read_from_its_star
     let all: Vec<u16> = (0..40).collect();
     let mine = prefix(&all[..20]);
     let whole = parted(&all[..20], &all[20..]);
-    let mut switch = HistorySwitch::new(source(other_regime()), 21, &mine);
-    let differs = Lesson { hash: Some(RunningHash::default()), entries: Entries::default(), ..from_store(&whole, 21) };
+    let mut switch = HistorySwitch::new(source(other_history()), 21, &mine);
+    let differs =
+        CatchUpBatch { hash: Some(RunningHash::default()), entries: Entries::default(), ..from_store(&whole, 21) };
     assert_eq!(switch.on_batch(&differs, &mine), Progress::Advanced);
     let from = switch.request(&mine).from;
     assert!(from < 21);
@@ -201,7 +202,7 @@ fn a_snapshot_from_before_the_other_history_began_is_not_given_way_to_without_wh
     mine.trim(25);
     let start = || snapshot(&whole, 20);
     for most in [1, 4, 100] {
-        let mut switch = HistorySwitch::new(source(other_regime()), 10, &mine);
+        let mut switch = HistorySwitch::new(source(other_history()), 10, &mine);
         switch.on_snapshot(start(), &mine);
         while !switch.is_ready() {
             let Request { from, hash } = switch.request(&mine);
@@ -213,7 +214,7 @@ fn a_snapshot_from_before_the_other_history_began_is_not_given_way_to_without_wh
     }
     // Memory has nothing left that both logs have in common.
     mine.trim(35);
-    let mut switch = HistorySwitch::new(source(other_regime()), 10, &mine);
+    let mut switch = HistorySwitch::new(source(other_history()), 10, &mine);
     switch.on_snapshot(start(), &mine);
     while !switch.is_ready() {
         let Request { from, hash } = switch.request(&mine);
@@ -226,10 +227,11 @@ fn a_snapshot_from_before_the_other_history_began_is_not_given_way_to_without_wh
 #[test]
 fn an_answer_to_something_else_changes_nothing() {
     let mine = prefix(&[1, 2, 3]);
-    let mut switch = HistorySwitch::new(source(other_regime()), u64::MAX, &mine);
+    let mut switch = HistorySwitch::new(source(other_history()), u64::MAX, &mine);
     let before = switch.clone();
     let entries = Entries::default();
-    let batch = Lesson { regime: other_regime(), from: 9, hash: Some(RunningHash::default()), entries, decided: 9 };
+    let batch =
+        CatchUpBatch { history_id: other_history(), from: 9, hash: Some(RunningHash::default()), entries, decided: 9 };
     assert_eq!(switch.on_batch(&batch, &mine), Progress::Stalled);
     assert_eq!(switch, before);
 }
@@ -239,7 +241,7 @@ fn a_switch_starts_over_if_the_common_index_leaves_memory() {
     let all: Vec<u16> = (0..40).collect();
     let mut mine = prefix(&all);
     let whole = parted(&all[..30], &[100, 101, 102]);
-    let mut switch = HistorySwitch::new(source(other_regime()), 31, &mine);
+    let mut switch = HistorySwitch::new(source(other_history()), 31, &mine);
     while !switch.is_ready() {
         let Request { from, hash } = switch.request(&mine);
         assert_eq!(switch.on_batch(&answer(&whole, from, hash, 2), &mine), Progress::Advanced);
@@ -255,7 +257,7 @@ fn a_late_snapshot_from_before_the_other_history_is_not_enough_for_a_switch_that
     let all: Vec<u16> = (0..40).collect();
     let mine = prefix(&all);
     let whole = parted(&all[..30], &[100, 101, 102]);
-    let mut switch = HistorySwitch::new(source(other_regime()), 31, &mine);
+    let mut switch = HistorySwitch::new(source(other_history()), 31, &mine);
     let Request { from, hash } = switch.request(&mine);
     switch.on_batch(&answer(&whole, from, hash, 100), &mine);
     assert!(switch.is_ready());

@@ -6,7 +6,7 @@
 //! entry which a quorum has stored. But it must never continue a log that contradicts its prefix.
 
 use super::*;
-use crate::Regime;
+use crate::HistoryId;
 use crate::log::effects::Effects;
 use crate::log::letters::{ballot, entries, replica};
 use crate::log::replica::Disclosure;
@@ -79,7 +79,7 @@ fn installed(prefix: &str) -> Replica<u8> {
 #[test]
 fn no_log_of_a_failed_takeover_is_chosen() {
     let hash = replica(1, "C", "C").prefix().hash();
-    let fork = Some(Fork { regime: Regime::founded(0).taken_over(1), index: 1, hash });
+    let fork = Some(Fork { history_id: HistoryId::founded(0).taken_over(1), index: 1, hash });
     let taken_over = |round, tail| {
         let mut own = replica(round, "C", "C");
         let takeover = Entry::Config(Config { voters: vec![0, 1], tie_breaker: 1, fork });
@@ -99,7 +99,7 @@ fn no_log_of_a_failed_takeover_is_chosen() {
 fn decisions_in_another_history_do_not_make_a_promised_log_stale() {
     let leader = installed("Cab");
     let mut promises = promises(&[&leader, &replica(2, "Cabc", "Cx")]);
-    promises.get_mut(&1).unwrap().chain = Some(Regime::founded(0).taken_over(1));
+    promises.get_mut(&1).unwrap().decided_history = Some(HistoryId::founded(0).taken_over(1));
     assert_eq!(choose(&promises, &leader), None);
 }
 

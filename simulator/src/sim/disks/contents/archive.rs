@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use chat::{ArchivePage, PageDraft};
-use history::{Entry, Index, Say};
+use history::{Entry, Index, LogRecord};
 
 use super::Contents;
 
@@ -19,26 +19,26 @@ impl Contents {
         let start = wanted.start.max(wanted.end.saturating_sub(PAGE_INDEXES));
         let mut draft = PageDraft::begin(start..wanted.end, &lacking)?;
 
-        let mut lines: Vec<(Index, Say)> = Vec::new();
+        let mut lines: Vec<(Index, LogRecord)> = Vec::new();
         for (index, entry) in self.stored_entries() {
-            if let Entry::Line(say) = &*entry {
-                lines.push((Index::new(index)?, say.clone()));
+            if let Entry::Record(record) = &*entry {
+                lines.push((Index::new(index)?, record.clone()));
             }
         }
-        for (index, say) in lines.iter().rev() {
-            if draft.indexes().contains(&index.number()) && !draft.add(*index, say) {
+        for (index, record) in lines.iter().rev() {
+            if draft.indexes().contains(&index.number()) && !draft.add(*index, record) {
                 break;
             }
         }
-        Some(draft.finish_among(lines.iter().map(|(_, say)| (say.id, &say.body[..]))))
+        Some(draft.finish_among(lines.iter().map(|(_, record)| (record.id, &record.body[..]))))
     }
 
     /// Stores those lines of a page that lie in the gaps.
     pub(super) fn fill(&mut self, page: &ArchivePage) {
-        for (index, say) in page.lines() {
+        for (index, record) in page.lines() {
             if self.gaps.contains(index.number()) {
-                self.archive.insert(index.number(), Arc::new(Entry::Line(say.clone())));
-                self.displaced.remove(&(say.lamport, say.id.session));
+                self.archive.insert(index.number(), Arc::new(Entry::Record(record.clone())));
+                self.displaced.remove(&(record.lamport, record.id.session));
             }
         }
         self.gaps.remove(page.indexes());

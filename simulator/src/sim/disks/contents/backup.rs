@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use bytes::Bytes;
 use chat::{Chat, Record};
-use group::extension::is_chat;
+use group::layer::is_chat;
 use group::service::Level;
-use history::{Durable, MessageId, RunningHash, Say};
+use history::{Durable, LogRecord, MessageId, RunningHash};
 use overlay::PeerId;
 
 use super::Contents;
@@ -23,7 +23,7 @@ impl Contents {
         backup.syncs = 0;
         backup.last_run = None;
         backup.lineage = Default::default();
-        backup.records.retain(|(kind, _), _| [Record::MESSAGE, Record::LATER].contains(&kind.as_str()));
+        backup.records.retain(|(kind, _), _| [Record::MESSAGE, Record::EXTENDED_FACT].contains(&kind.as_str()));
         backup.drop_pending_writes();
         if backup.level.max(backup.upgrade.level) >= Level::FOUR {
             backup.erase(Chat::new(PeerId::new(Default::default()), backup.records(), testkit::start()).eraser());
@@ -41,7 +41,7 @@ impl Contents {
         let log = &self.log;
         let decided = log.decided.max(log.snapshot.as_ref().map_or(0, |snapshot| snapshot.index));
         Durable {
-            promised: log.accepted.filter(|ballot| ballot.regime != ballot.regime.unstamped()),
+            promised: log.accepted.filter(|ballot| ballot.history_id != ballot.history_id.unstamped()),
             decided,
             snapshot: log.snapshot.clone(),
             base: log.base,
@@ -55,13 +55,15 @@ impl Contents {
     fn drop_pending_writes(&mut self) {
         let logged: BTreeSet<MessageId> = self.logged_lines().collect();
         self.pool.retain(|id, _| !logged.contains(id));
-        let pending: Vec<Say> = self.pool.values().cloned().collect();
-        self.pool.retain(|_, say| is_chat(&say.body));
+        let pending: Vec<LogRecord> = self.pool.values().cloned().collect();
+        self.pool.retain(|_, record| is_chat(&record.body));
         for session in pending.chunk_by(|one, next| one.id.session == next.id.session) {
-            let Some(last) = session.iter().rposition(|say| is_chat(&say.body)) else { continue };
-            for say in session[..=last].iter().skip_while(|say| is_chat(&say.body)) {
-                let body = if is_chat(&say.body) { say.body.clone() } else { Bytes::new() };
-                self.displaced.entry((say.lamport, say.id.session)).or_insert(Say { body, ..say.clone() });
+            let Some(last) = session.iter().rposition(|record| is_chat(&record.body)) else { continue };
+            for record in session[..=last].iter().skip_while(|record| is_chat(&record.body)) {
+                let body = if is_chat(&record.body) { record.body.clone() } else { Bytes::new() };
+                self.displaced
+                    .entry((record.lamport, record.id.session))
+                    .or_insert(LogRecord { body, ..record.clone() });
             }
         }
     }

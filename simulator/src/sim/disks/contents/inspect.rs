@@ -11,16 +11,18 @@ impl Contents {
     pub(crate) fn rows(&self, decided: u64) -> Vec<Row> {
         let mut rows = Vec::new();
         for (index, entry) in self.stored_entries() {
-            if let Entry::Line(say) = &*entry {
-                rows.push(Row { index: (index <= decided).then_some(index), say: say.clone() });
+            if let Entry::Record(record) = &*entry {
+                rows.push(Row { index: (index <= decided).then_some(index), record: record.clone() });
             }
         }
-        for entry in self.log.aside.iter() {
-            if let Entry::Line(say) = &*entry {
-                rows.push(Row { index: None, say: say.clone() });
+        for entry in self.log.divergent_suffix.iter() {
+            if let Entry::Record(record) = &*entry {
+                rows.push(Row { index: None, record: record.clone() });
             }
         }
-        rows.extend(self.pool.values().chain(self.displaced()).map(|say| Row { index: None, say: say.clone() }));
+        rows.extend(
+            self.pool.values().chain(self.displaced()).map(|record| Row { index: None, record: record.clone() }),
+        );
         rows
     }
 
@@ -28,7 +30,7 @@ impl Contents {
     pub(crate) fn secrets(&self, rows: &[Row]) -> Secrets {
         let mut secrets = Secrets::new();
         for row in rows {
-            secrets.extend(secrets_in(&row.say.body));
+            secrets.extend(secrets_in(&row.record.body));
         }
         // A record without a value stands for a deleted one.
         for (_, record) in self.records.values() {

@@ -12,11 +12,11 @@ use std::sync::Arc;
 use chat::{ArchivePage, Eraser, FileId, Record};
 use election::Epoch;
 use group::body::Body;
-use group::service::{Charter, Level, Lineage, Origin, UpgradeRecord, WitnessRecord};
+use group::service::{InitialConfig, Level, Lineage, Origin, UpgradeRecord, WitnessRecord};
 use group::{Group, Name, Recovered, Register, Restored};
 use history::{
-    Batch, DisplacedRead, Durable, Entries, Entry, Gaps, Index, Log, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MessageId,
-    Op, Read, Say, Session, Snapshot, Write,
+    Batch, DisplacedRead, Durable, Entries, Entry, Gaps, Index, Log, LogRecord, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES,
+    MessageId, Op, Read, Session, Snapshot, Write,
 };
 use member::board::StoredLog;
 use member::state::Outcome;
@@ -46,7 +46,7 @@ pub(crate) enum Job {
     StoreArchive(Box<ArchivePage>),
     Keep(Batch),
     Forget(Session, Range<u64>),
-    Charter(Charter),
+    InitialConfig(InitialConfig),
     Origin(Origin),
     Records(Vec<Record>),
     Witness(WitnessRecord),
@@ -101,7 +101,7 @@ pub(crate) struct Contents {
     /// The decisions about removed peers that it knew.
     register: Register,
     names: Vec<(PeerId, Name)>,
-    pub(crate) charter: Option<Charter>,
+    pub(crate) initial_config: Option<InitialConfig>,
     pub(crate) origin: Option<Origin>,
     /// The highest level that a write has needed.
     pub(crate) level: Level,
@@ -122,8 +122,8 @@ pub(crate) struct Contents {
     record_writes: u64,
     /// The shared files and their sizes.
     pub(crate) files: BTreeMap<FileId, u64>,
-    pool: BTreeMap<MessageId, Say>,
-    displaced: BTreeMap<(u64, Session), Say>,
+    pool: BTreeMap<MessageId, LogRecord>,
+    displaced: BTreeMap<(u64, Session), LogRecord>,
 }
 
 impl Contents {
@@ -131,7 +131,7 @@ impl Contents {
     pub(crate) fn restored(&self) -> Restored {
         let entries = (self.log.base + 1..=self.log.decided).zip(self.log.entries.iter());
         let lines = entries.filter_map(|(at, entry)| match &*entry {
-            Entry::Line(say) => Some((Index::new(at)?, say.clone())),
+            Entry::Record(record) => Some((Index::new(at)?, record.clone())),
             _ => None,
         });
         let lines: Vec<_> = lines.collect();
@@ -153,15 +153,15 @@ impl Contents {
         let saved = saved.max(base.min(origin - 1));
         let kept = || self.log.entries.get(index.checked_sub(base + 1)?);
         // A voter of a takeover sets that log aside if it first hears of later entries of the old history.
-        let aside = || self.log.aside.get(index.checked_sub(self.log.fork? + 1)?);
+        let divergent_suffix = || self.log.divergent_suffix.get(index.checked_sub(self.log.fork? + 1)?);
         let is_same = |kept: &Entry<PeerId>| kept == entry || without_text(kept) == without_text(entry);
-        index <= saved || base <= saved && kept().into_iter().chain(aside()).any(|kept| is_same(&kept))
+        index <= saved || base <= saved && kept().into_iter().chain(divergent_suffix()).any(|kept| is_same(&kept))
     }
 
     /// Returns true if the disk has a message, confirmed or not.
     pub(crate) fn has_message(&self, id: MessageId) -> bool {
         self.pool.contains_key(&id)
-            || self.displaced().any(|say| say.id == id)
+            || self.displaced().any(|record| record.id == id)
             || self.logged_lines().any(|logged| logged == id)
     }
 
@@ -173,7 +173,8 @@ impl Contents {
 
     /// Returns the ids of the lines in the archive and the log.
     pub(crate) fn logged_lines(&self) -> impl Iterator<Item = MessageId> {
-        self.stored_entries().filter_map(|(_, entry)| if let Entry::Line(say) = &*entry { Some(say.id) } else { None })
+        self.stored_entries()
+            .filter_map(|(_, entry)| if let Entry::Record(record) = &*entry { Some(record.id) } else { None })
     }
 
     /// Records the start of a run.
@@ -209,8 +210,8 @@ impl Contents {
                 return Some(Input::ArchiveStored);
             }
             Job::ReadDisplaced(read) => return Some(Input::Displaced(read, self.read_displaced(read))),
-            Job::Charter(charter) => {
-                self.charter = Some(charter);
+            Job::InitialConfig(initial_config) => {
+                self.initial_config = Some(initial_config);
                 return Some(Input::Stored);
             }
             Job::Origin(origin) => {
@@ -235,7 +236,7 @@ impl Contents {
                 self.record_writes += 1;
                 self.records.insert((record.kind.clone(), record.key.clone()), (self.record_writes, record));
             }),
-            Job::Keep(lines) => self.pool.extend(lines.lines().map(|say| (say.id, say))),
+            Job::Keep(lines) => self.pool.extend(lines.records().map(|record| (record.id, record))),
             Job::Forget(session, numbers) => {
                 self.pool.retain(|id, _| id.session != session || !numbers.contains(&id.number));
             }
@@ -249,7 +250,7 @@ impl Contents {
     }
 
     /// Returns the confirmed messages that a rollback cut from the log, and that are not back in it.
-    pub(crate) fn displaced(&self) -> impl Iterator<Item = &Say> {
+    pub(crate) fn displaced(&self) -> impl Iterator<Item = &LogRecord> {
         self.displaced.values()
     }
 
@@ -273,7 +274,7 @@ impl Contents {
     /// Returns true if that part has entries of the application.
     pub(crate) fn has_entries(&self, part: Part) -> bool {
         (self.log.base..part.index).zip(self.log.entries.iter()).any(
-            |(_, entry)| matches!(&*entry, Entry::Line(say) if matches!(Body::read(say), Some((_, Body::Entry { .. })))),
+            |(_, entry)| matches!(&*entry, Entry::Record(record) if matches!(Body::read(record), Some((_, Body::Entry { .. })))),
         )
     }
 
@@ -287,15 +288,15 @@ impl Contents {
             upgrade: self.upgrade.clone(),
             ..Recovered::default()
         };
-        for MessageId { session, number } in self.displaced.values().map(|say| say.id) {
+        for MessageId { session, number } in self.displaced.values().map(|record| record.id) {
             recovered.displaced.entry(session).or_insert(number..number).end = number + 1;
         }
         recovered
     }
 
-    fn read_displaced(&self, read: DisplacedRead) -> Vec<Say> {
+    fn read_displaced(&self, read: DisplacedRead) -> Vec<LogRecord> {
         let later = self.displaced.iter().filter(|(key, _)| Some(**key) > read.after);
-        later.take(PAGE).map(|(_, say)| say.clone()).collect()
+        later.take(PAGE).map(|(_, record)| record.clone()).collect()
     }
 
     fn delete(&mut self, Part { index, cuts }: Part) {
@@ -338,12 +339,12 @@ impl Contents {
         }
     }
 
-    fn decided_after(&self, index: u64) -> Vec<((u64, Session), Say)> {
+    fn decided_after(&self, index: u64) -> Vec<((u64, Session), LogRecord)> {
         let base = self.log.base;
         let entries = (index.max(base)..self.log.decided).filter_map(|at| self.log.entries.get(at - base));
         let archived = self.archive.range(index + 1..).map(|(_, entry)| entry.clone());
         let lines = archived.chain(entries).filter_map(|entry| match &*entry {
-            Entry::Line(say) => Some(((say.lamport, say.id.session), say.clone())),
+            Entry::Record(record) => Some(((record.lamport, record.id.session), record.clone())),
             _ => None,
         });
         lines.collect()
@@ -355,7 +356,7 @@ impl Contents {
         let from = usize::try_from(from).unwrap_or(usize::MAX);
         let mut bytes = 0;
         let fits = |entry: &Arc<Entry<PeerId>>| {
-            bytes += OVERHEAD + if let Entry::Line(say) = &**entry { say.body.len() } else { 0 };
+            bytes += OVERHEAD + if let Entry::Record(record) = &**entry { record.body.len() } else { 0 };
             bytes <= MAX_MESSAGE_BYTES
         };
         self.log.entries.iter().skip(from).take(MAX_MESSAGE_ENTRIES).take_while(fits).collect()

@@ -3,25 +3,25 @@
 use serde::{Deserialize, Serialize};
 
 use super::{CompactEntries, Received, is_worth_a_name};
-use crate::log::{Lesson, RunningHash};
-use crate::{Log, LogMessage, Peer, Regime};
+use crate::log::{CatchUpBatch, RunningHash};
+use crate::{HistoryId, Log, LogMessage, Peer};
 
 /// A [`Learn`](LogMessage::Learn) without the messages that its receivers have from their authors.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct CompactLesson<P> {
-    regime: Regime<P>,
+pub struct CompactCatchUpBatch<P> {
+    history_id: HistoryId<P>,
     from: u64,
     hash: Option<RunningHash>,
     entries: CompactEntries<P>,
     decided: u64,
 }
 
-impl<P: Peer> CompactLesson<P> {
+impl<P: Peer> CompactCatchUpBatch<P> {
     /// Returns `None` if no message is long enough to be worth a name.
-    pub(super) fn new(lesson: &Lesson<P>, log: Option<&mut Log<P>>) -> Option<Self> {
-        let Lesson { regime, from, hash, ref entries, decided } = *lesson;
+    pub(super) fn new(catch_up_batch: &CatchUpBatch<P>, log: Option<&mut Log<P>>) -> Option<Self> {
+        let CatchUpBatch { history_id, from, hash, ref entries, decided } = *catch_up_batch;
         let entries = CompactEntries::new(entries, is_worth_a_name, || log?.chain_at(from))?;
-        Some(Self { regime, from, hash, entries, decided })
+        Some(Self { history_id, from, hash, entries, decided })
     }
 
     pub(super) fn weight(&self) -> usize {
@@ -36,8 +36,14 @@ impl<P: Peer> CompactLesson<P> {
     /// Returns the whole message if the log can use it. Otherwise it counts as lost, and the next beat causes a fetch.
     pub(super) fn complete(self, sender: P, received: Received<'_, P>, log: &mut Log<P>) -> Option<LogMessage<P>> {
         let received = self.is_next(sender, log).then_some(received);
-        let Self { regime, from, hash, entries, decided } = self;
-        Some(LogMessage::Learn(Lesson { regime, from, hash, entries: entries.complete(received, from, log)?, decided }))
+        let Self { history_id, from, hash, entries, decided } = self;
+        Some(LogMessage::Learn(CatchUpBatch {
+            history_id,
+            from,
+            hash,
+            entries: entries.complete(received, from, log)?,
+            decided,
+        }))
     }
 
     fn is_next(&self, sender: P, log: &Log<P>) -> bool {

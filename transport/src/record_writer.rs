@@ -4,9 +4,9 @@
 //! host a sealed records 7 and 8 but wrote 8 first, or only half of 7, host b could not decrypt them and would end the
 //! link.
 //!
-//! So each link has a single [`Pen`], which holds the cipher and the sealed bytes that the socket has not taken yet.
-//! Only the task that has the pen may write, and it writes those bytes first. This is also why frames are sealed as
-//! late as possible: while they are in the queue, urgent ones can still overtake them.
+//! So each link has a single [`RecordWriter`], which holds the cipher and the sealed bytes that the socket has not
+//! taken yet. Only the task that has the record writer may write, and it writes those bytes first. This is also why
+//! frames are sealed as late as possible: while they are in the queue, urgent ones can still overtake them.
 
 use std::io;
 use std::pin::Pin;
@@ -24,7 +24,7 @@ const KEPT_BYTES: usize = 9 * 1024;
 
 /// The sending half of an encrypted connection.
 #[derive(Debug)]
-pub(crate) struct Pen {
+pub(crate) struct RecordWriter {
     sealer: Sealer,
     /// The sealed records, of which the socket has taken the first `written` bytes.
     sealed: Vec<u8>,
@@ -32,7 +32,7 @@ pub(crate) struct Pen {
     meter: Arc<Meter>,
 }
 
-impl Pen {
+impl RecordWriter {
     pub(crate) fn new(sealer: Sealer, meter: Arc<Meter>) -> Self {
         Self { sealer, sealed: Vec::new(), written: 0, meter }
     }

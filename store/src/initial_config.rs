@@ -1,33 +1,33 @@
-//! Stores the charter of a group, and keeps earlier releases away from data that they would misread.
+//! Stores the initial configuration of a group, and keeps earlier releases away from data that they would misread.
 //!
-//! The *charter* lists the founders of a group with fixed voters, and identifies that group. The *level* is the version
-//! of the rules by which any group reads its log. Suppose that a group rises to level 4, and somebody then starts an
-//! older release on one of its directories. That release would replay the log by the wrong rules.
+//! The *initial configuration* lists the founders of a group with fixed voters, and identifies that group. The *level*
+//! is the version of the rules by which any group reads its log. Suppose that a group rises to level 4, and somebody
+//! then starts an older release on one of its directories. That release would replay the log by the wrong rules.
 //!
-//! Every release refuses a database whose schema version it does not know. So storing a charter or a level raises that
-//! version, even where no table changes.
+//! Every release refuses a database whose schema version it does not know. So storing an initial configuration or a
+//! level raises that version, even where no table changes.
 
-use group::service::{Charter, Level};
+use group::service::{InitialConfig, Level};
 use rusqlite::{Connection, params};
 
 use super::columns::{self, Sum, Unread};
-use super::schema::{self, CHARTERED, LEVEL_2, LEVEL_3, LEVEL_4, UNCHARTERED_LEVEL_4};
+use super::schema::{self, CONFIGURED, LEVEL_2, LEVEL_3, LEVEL_4, LEVEL_4_WITHOUT_FIXED_VOTERS};
 
-/// Stores the charter. The first one also creates its table, and raises the schema version.
-pub(super) fn write(connection: &Connection, charter: &Charter) -> rusqlite::Result<()> {
-    if !schema::is_chartered(connection)? {
-        connection.execute_batch(CHARTERED.1)?;
-        connection.pragma_update(None, "user_version", CHARTERED.0)?;
+/// Stores the initial configuration. The first one also creates its table, and raises the schema version.
+pub(super) fn write(connection: &Connection, initial_config: &InitialConfig) -> rusqlite::Result<()> {
+    if !schema::has_initial_config(connection)? {
+        connection.execute_batch(CONFIGURED.1)?;
+        connection.pragma_update(None, "user_version", CONFIGURED.0)?;
     }
-    let bytes = overlay::encode(charter).expect("a few ids fit a message");
+    let bytes = overlay::encode(initial_config).expect("a few ids fit a message");
     let sum = Sum::new().bytes(&bytes).finish();
     connection.execute("INSERT OR REPLACE INTO charter VALUES (1, ?, ?)", params![bytes, sum]).map(drop)
 }
 
-/// Returns the charter, or `None` in a group without fixed voters. The schema version and the table must agree, or a
-/// store that has lost one of them would pass for one that never had a charter.
-pub(super) fn read(connection: &Connection) -> columns::Result<Option<Charter>> {
-    if !schema::is_chartered(connection)? {
+/// Returns the initial configuration, or `None` in a group without fixed voters. The schema version and the table must
+/// agree, or a store that has lost one of them would pass for one that never had an initial configuration.
+pub(super) fn read(connection: &Connection) -> columns::Result<Option<InitialConfig>> {
+    if !schema::has_initial_config(connection)? {
         if connection.table_exists(None, "charter")? {
             return Err(Unread::Damaged("its version does not match its tables".into()));
         }
@@ -44,12 +44,12 @@ pub(super) fn read(connection: &Connection) -> columns::Result<Option<Charter>> 
 pub(super) fn raise_level(connection: &Connection, level: Level) -> rusqlite::Result<()> {
     let version = match level {
         Level::ONE => return Ok(()),
-        _ if !schema::is_chartered(connection)? => {
+        _ if !schema::has_initial_config(connection)? => {
             // A group without fixed voters has no level in between.
             if level < Level::FOUR {
                 return Ok(());
             }
-            UNCHARTERED_LEVEL_4
+            LEVEL_4_WITHOUT_FIXED_VOTERS
         }
         Level::TWO => LEVEL_2,
         Level::THREE => LEVEL_3,

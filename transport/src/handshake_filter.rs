@@ -5,8 +5,8 @@
 //! those of the group, of which there are several while it changes its secret, and the *tickets* of one-time
 //! invitations. Ben's ticket gets him no link, only the group's secret, with which he dials again (see `tickets`).
 //!
-//! Eve has no secret, but could record a member's first flight and send it again and again. So the door remembers
-//! recent flights and rejects repeats, and limits the rate of answers.
+//! Eve has no secret, but could record a member's first flight and send it again and again. So the handshake filter
+//! remembers recent flights and rejects repeats, and limits the rate of answers.
 
 use std::time::Instant;
 
@@ -20,7 +20,7 @@ use crate::tickets::{Ticket, Tickets};
 
 /// The secrets that let a dialler in, and the defences against replayed handshakes.
 #[derive(Debug)]
-pub(crate) struct Door {
+pub(crate) struct HandshakeFilter {
     keys: Keys,
     tickets: Tickets,
     seen: SeenFlights,
@@ -36,7 +36,7 @@ pub(crate) enum Stranger {
     Repeated,
 }
 
-impl Door {
+impl HandshakeFilter {
     pub(crate) fn new(keys: Keys, now: Instant) -> Self {
         Self { keys, tickets: Tickets::default(), seen: SeenFlights::default(), budget: HandshakeBudget::new(now) }
     }
@@ -132,24 +132,28 @@ mod tests {
         let open = TicketState::Open { left: Duration::from_secs(60), gives: old.id() };
         let tickets = [(); 3].map(|()| Ticket { secret: Secret::random(), state: open });
         let [first, second, third] = tickets.each_ref().map(|ticket| ticket.secret.id());
-        let mut door = Door::new(Keys::new(Secrets::new(old.clone()), None), now);
-        assert!(tickets.iter().all(|ticket| door.add_ticket(ticket.clone(), now)));
-        assert_eq!(door.redeem(first, bob, now).map(|secret| secret.id()), Ok(old.id()));
+        let mut handshake_filter = HandshakeFilter::new(Keys::new(Secrets::new(old.clone()), None), now);
+        assert!(tickets.iter().all(|ticket| handshake_filter.add_ticket(ticket.clone(), now)));
+        assert_eq!(handshake_filter.redeem(first, bob, now).map(|secret| secret.id()), Ok(old.id()));
 
         // The group adds a secret, promotes it, and drops the old one.
         let mut secrets = Secrets::new(old.clone());
         secrets.add(new.clone()).unwrap();
         secrets.promote();
-        door.replace(secrets.clone());
-        assert_eq!(door.redeem(second, eve, now).map(|secret| secret.id()), Ok(old.id()), "Eve learns nothing new");
+        handshake_filter.replace(secrets.clone());
+        assert_eq!(
+            handshake_filter.redeem(second, eve, now).map(|secret| secret.id()),
+            Ok(old.id()),
+            "Eve learns nothing new"
+        );
         secrets.drop(old.id()).unwrap();
-        door.replace(secrets.clone());
+        handshake_filter.replace(secrets.clone());
         for (ticket, bearer) in [(first, bob), (second, eve), (third, eve)] {
-            assert_eq!(door.redeem(ticket, bearer, now).unwrap_err(), Refusal::InvitationExpired);
+            assert_eq!(handshake_filter.redeem(ticket, bearer, now).unwrap_err(), Refusal::InvitationExpired);
         }
 
         // A run that begins with other secrets restores a ticket of before.
-        let mut next = Door::new(Keys::new(secrets, None), now);
+        let mut next = HandshakeFilter::new(Keys::new(secrets, None), now);
         assert!(next.add_ticket(tickets[2].clone(), now));
         assert_eq!(next.redeem(third, eve, now).unwrap_err(), Refusal::InvitationExpired);
     }

@@ -31,7 +31,7 @@ pub(crate) const TAG_OUTCOME: u16 = 3;
 
 /// An input for the layers. It is there no later than any output that follows from it.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Extension {
+pub enum LayerInput {
     /// A peer with layers is reachable, or is reached another way, so that messages to it may have been lost. It may not
     /// be a member yet.
     Contact(PeerId),

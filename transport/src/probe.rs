@@ -1,6 +1,6 @@
 //! Talks once to the peer at an address, without a mesh and without making a link.
 //!
-//! Before Ben's member joins, it may need to know who listens at an address. [`knock`] makes the handshake, learns the
+//! Before Ben's member joins, it may need to know who listens at an address. [`probe`] makes the handshake, learns the
 //! answer, and withdraws, so the other peer never counts it as reachable. If Ben has a one-time invitation, [`redeem`]
 //! trades its *ticket*, a secret that only the inviter accepts, for the secret of the group.
 
@@ -21,7 +21,7 @@ use crate::runtime::{self, TcpStream};
 ///
 /// Nobody answered in time, or the answer did not come from a peer of that group. A peer that refuses the caller still
 /// proves its id.
-pub async fn knock(address: SocketAddr, config: Config) -> Result<PeerInfo, DialFailure> {
+pub async fn probe(address: SocketAddr, config: Config) -> Result<PeerInfo, DialFailure> {
     // A hello needs an address, but nobody dials this one.
     let local = LocalPeer::new(&config, Address::from(address));
     let greeting = async {
@@ -73,9 +73,9 @@ mod tests {
         block_on(async {
             let (alice, mut events) = Mesh::listen(Config::new("alice")).await.unwrap();
             let address = alice.me().address.as_str().parse().unwrap();
-            assert_eq!(knock(address, config("default")).await.unwrap(), *alice.me());
+            assert_eq!(probe(address, config("default")).await.unwrap(), *alice.me());
             assert!(alice.links().is_empty() && events.ready().is_none());
-            let other = knock(address, config("other")).await.unwrap_err();
+            let other = probe(address, config("other")).await.unwrap_err();
             assert_eq!(other, (DialError::NotLetIn, None));
         });
     }
@@ -85,7 +85,7 @@ mod tests {
         block_on(async {
             let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
             let brisk = Config { timeout: Duration::from_millis(50), ..config("default") };
-            assert_eq!(knock(silent.local_addr().unwrap(), brisk).await.unwrap_err().0, DialError::TimedOut);
+            assert_eq!(probe(silent.local_addr().unwrap(), brisk).await.unwrap_err().0, DialError::TimedOut);
         });
     }
 }

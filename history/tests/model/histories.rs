@@ -2,7 +2,7 @@
 //!
 //! A run begins with groups that were founded apart and have not met, or with one group. Then peers crash and come back
 //! with their disks, or never; the network is parted anew; any part elects any of its members, or the one to which its
-//! leader hands over; a person takes over; lines are said; a heartbeat passes, or eleven seconds. Messages on a link
+//! leader hands over; a person takes over; records are said; a heartbeat passes, or eleven seconds. Messages on a link
 //! that is held come late, or are lost.
 //!
 //! Checked after each step:
@@ -64,12 +64,12 @@ fn explore(space: &Meeting, states: usize, possible: &[Seen]) {
 
 /// Returns the number of times that each thing may happen in a walk.
 fn many() -> Often {
-    Often { crashes: 4, cuts: 8, elections: 6, takeovers: 1, lines: 5, waits: 20, sleeps: 2, causal: 3, losses: 3 }
+    Often { crashes: 4, cuts: 8, elections: 6, takeovers: 1, records: 5, waits: 20, sleeps: 2, causal: 3, losses: 3 }
 }
 
 /// Groups that have not met, and groups in which somebody may take over.
 fn spaces() -> Vec<Meeting> {
-    let one = Meeting { lines: 1, most: many(), ..Meeting::default() };
+    let one = Meeting { records: 1, most: many(), ..Meeting::default() };
     vec![
         Meeting { name: "three foundations", groups: &[&[0], &[1], &[2]], ..one },
         Meeting { name: "two and one", groups: &[&[0, 1], &[2]], ..one },
@@ -198,8 +198,8 @@ fn a_history_taught_from_its_start_is_noticed() {
 }
 
 fn three_foundations() -> Meeting {
-    let most = Often { cuts: 2, elections: 1, waits: 3, lines: 1, ..Often::default() };
-    Meeting { name: "three foundations", groups: &[&[0], &[1], &[2]], lines: 1, most, ..Meeting::default() }
+    let most = Often { cuts: 2, elections: 1, waits: 3, records: 1, ..Often::default() };
+    Meeting { name: "three foundations", groups: &[&[0], &[1], &[2]], records: 1, most, ..Meeting::default() }
 }
 
 fn two_and_one() -> Meeting {
@@ -213,13 +213,13 @@ fn two_and_one() -> Meeting {
 }
 
 fn takeover() -> Meeting {
-    let most = Often { cuts: 2, elections: 1, takeovers: 1, waits: 1, lines: 1, ..Often::default() };
-    Meeting { name: "a takeover of three", groups: &[&[0, 1, 2]], lines: 1, most, ..Meeting::default() }
+    let most = Often { cuts: 2, elections: 1, takeovers: 1, waits: 1, records: 1, ..Often::default() };
+    Meeting { name: "a takeover of three", groups: &[&[0, 1, 2]], records: 1, most, ..Meeting::default() }
 }
 
 fn sleeper() -> Meeting {
-    let most = Often { cuts: 1, elections: 1, waits: 1, lines: 1, ..Often::default() };
-    Meeting { name: "a sleeper", groups: &[&[0, 1], &[2, 3, 4]], gone: &[3, 4], lines: 1, most, ..Meeting::default() }
+    let most = Often { cuts: 1, elections: 1, waits: 1, records: 1, ..Often::default() };
+    Meeting { name: "a sleeper", groups: &[&[0, 1], &[2, 3, 4]], gone: &[3, 4], records: 1, most, ..Meeting::default() }
 }
 
 #[test]
@@ -237,7 +237,8 @@ fn all_that_may_happen_around_a_takeover_breaks_nothing() {
 
 #[test]
 fn an_unused_founder_adopts_a_stored_history_that_has_no_quorum() {
-    let space = Meeting { groups: &[&[0], &[1, 2, 3]], gone: &[2, 3], newcomers: &[0], lines: 1, ..Meeting::default() };
+    let space =
+        Meeting { groups: &[&[0], &[1, 2, 3]], gone: &[2, 3], newcomers: &[0], records: 1, ..Meeting::default() };
     let mut world = space.start();
     let stored = world.log(1).unwrap().hash();
     world.heal(&space);

@@ -1,14 +1,15 @@
 //! The identity of a group with *fixed voters*, in which a set number of members confirm the entries of the log.
 //!
 //! Two such groups must never mix, even if they share their addresses and the secret that lets members in. So each is
-//! identified by its *charter*, the ids of its founders, and members deal only with peers that show the same one. A
-//! founder first stores the charter as a promise. It is *sealed* once all founders have done so (`bootstrap.rs` has
-//! that protocol).
+//! identified by its *initial configuration*, the ids of its founders, and members deal only with peers that show the
+//! same one. A founder first stores the initial configuration as a promise. It is *sealed* once all founders have done
+//! so (`bootstrap.rs` has that protocol).
 //!
 //! Suppose that Ana restores a backup of hosts a, b and c on three spare machines, as a drill. If the copy kept the
-//! charter, it would pass for the original, and could replace the history in production. So a restore derives a new
-//! charter from the backup. That charter also shows where it comes from ([`Relation`]), so that a new member can prefer
-//! a restored group to the remains of its original, and an operator can be told which group is which.
+//! initial configuration, it would pass for the original, and could replace the history in production. So a restore
+//! derives a new initial configuration from the backup. That initial configuration also shows where it comes from
+//! ([`Relation`]), so that a new member can prefer a restored group to the remains of its original, and an operator can
+//! be told which group is which.
 
 use std::fmt;
 use std::str::FromStr;
@@ -78,24 +79,24 @@ impl fmt::Display for VoterCount {
 ///
 /// A group that was restored from a backup has made-up founders, which tell it from the original.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-pub struct Charter {
+pub struct InitialConfig {
     pub(crate) founders: Vec<PeerId>,
     pub(crate) is_sealed: bool,
 }
 
-impl Charter {
+impl InitialConfig {
     /// Returns the founders in the order of their ids.
     pub fn founders(&self) -> &[PeerId] {
         &self.founders
     }
 
-    /// Returns true if all founders are known to have stored the charter, so that the group exists.
+    /// Returns true if all founders are known to have stored the initial configuration, so that the group exists.
     pub fn is_sealed(&self) -> bool {
         self.is_sealed
     }
 
-    /// Returns the charter of the group that a restore founds. `hash` is the running hash at the backup's last entry.
-    /// It covers all entries up to there.
+    /// Returns the initial configuration of the group that a restore founds. `hash` is the running hash at the backup's
+    /// last entry. It covers all entries up to there.
     ///
     /// Once a log exists, founders matter only by their number and by equality, so their ids are free to say where the
     /// group comes from. Hosts that restore the same backup must agree on them, whichever release they run.
@@ -122,7 +123,8 @@ impl Charter {
         self.ancestors().is_some()
     }
 
-    /// Returns what the group of another charter is to this one. The result means nothing if the two are equal.
+    /// Returns what the group of another initial configuration is to this one. The result means nothing if the two are
+    /// equal.
     pub(crate) fn relation_of(&self, other: &Self) -> Relation {
         if self.descends_from(other) {
             Relation::Original
@@ -135,8 +137,8 @@ impl Charter {
         }
     }
 
-    /// Returns true if a peer's charter is well formed. Its ids must be in order, because charters are compared as
-    /// lists.
+    /// Returns true if a peer's initial configuration is well formed. Its ids must be in order, because initial
+    /// configurations are compared as lists.
     pub(crate) fn is_sound(&self) -> bool {
         VoterCount::try_from(self.founders.len()).is_ok() && self.founders.is_sorted_by(|a, b| a < b)
     }
@@ -194,8 +196,8 @@ impl fmt::Display for Relation {
     }
 }
 
-/// A digest of a charter, short enough for two to fit into a founder's id. Whether two members share a group is decided
-/// by their whole charters.
+/// A digest of an initial configuration, short enough for two to fit into a founder's id. Whether two members share a
+/// group is decided by their whole initial configurations.
 type Fingerprint = [u8; 3];
 
 /// The groups that a restored one comes from.
@@ -225,11 +227,14 @@ mod tests {
         assert_eq!(first.relation_of(&founded(4)), Relation::Unrelated);
     }
 
-    fn founded(first: u128) -> Charter {
-        Charter { founders: (first..first + 3).map(|id| PeerId::new(Uuid::from_u128(id))).collect(), is_sealed: true }
+    fn founded(first: u128) -> InitialConfig {
+        InitialConfig {
+            founders: (first..first + 3).map(|id| PeerId::new(Uuid::from_u128(id))).collect(),
+            is_sealed: true,
+        }
     }
 
-    fn restore(charter: &Charter, millis: u64) -> Charter {
-        charter.restored(Timestamp::from_millis(millis), RunningHash::default())
+    fn restore(initial_config: &InitialConfig, millis: u64) -> InitialConfig {
+        initial_config.restored(Timestamp::from_millis(millis), RunningHash::default())
     }
 }

@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 
 use folkmoot::{Address, Config};
-use transport::{DialError, DialFailure, PeerInfo, knock, runtime};
+use transport::{DialError, DialFailure, PeerInfo, probe, runtime};
 
 /// Asks who listens at an address. Both ends prove that they have the secret, and the member proves its id.
 ///
@@ -19,7 +19,7 @@ pub(crate) async fn who_is_at(address: &Address, config: &Config) -> Result<Peer
             timeout: config.timeout,
             ..transport::Config::new(config.name.as_str())
         };
-        knock(address, asking)
+        probe(address, asking)
     };
     first_answer(address, asking).await
 }

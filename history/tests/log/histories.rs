@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use history::{Ballot, Log, LogConfig, LogMessage, Prepare, Regime};
+use history::{Ballot, HistoryId, Log, LogConfig, LogMessage, Prepare};
 
 use crate::sim::Sim;
 use crate::start;
@@ -19,8 +19,8 @@ fn decided(sim: &Sim, id: u8) -> u64 {
     sim.log(id).map_or(0, |log| log.decided())
 }
 
-fn regime(sim: &Sim, id: u8) -> Option<Regime<u8>> {
-    sim.log(id).and_then(|log| log.regime())
+fn history_id(sim: &Sim, id: u8) -> Option<HistoryId<u8>> {
+    sim.log(id).and_then(|log| log.history_id())
 }
 
 fn until(sim: &mut Sim, causal: impl Fn(&Sim) -> bool) {
@@ -36,13 +36,13 @@ fn until(sim: &mut Sim, causal: impl Fn(&Sim) -> bool) {
 /// A takeover that `by` begins and gives up: `to` alone has heard of it, and promises.
 fn dead_takeover(sim: &mut Sim, by: u8, to: u8) -> Ballot<u8> {
     let log = sim.log(by).expect("it is up");
-    let regime = log.regime().expect("it has a log");
-    let ballot = Ballot { regime: regime.taken_over(by), round: 1, peer: by };
+    let history_id = log.history_id().expect("it has a log");
+    let ballot = Ballot { history_id: history_id.taken_over(by), round: 1, peer: by };
     let prepare = LogMessage::Prepare(Prepare {
         ballot,
-        person: true,
-        chain: Some(regime),
-        regime: Some(regime),
+        is_takeover: true,
+        decided_history: Some(history_id),
+        history_id: Some(history_id),
         config_index: log.config().map_or(0, |(at, _)| at),
         decided: log.decided(),
         len: log.accepted_len(),
@@ -168,9 +168,9 @@ fn whoever_accepted_a_takeover_follows_it_although_it_learnt_later_places_of_the
     let (fork, now) = (decided(&sim, 3), sim.now);
     sim.tamper.message = Some(no_news);
     assert_eq!(sim.log_mut(2).map(|log| log.takeover(&[0, 1], now)), Some(Ok(())));
-    until(&mut sim, |sim| regime(sim, 2) != regime(sim, 3));
-    let accepted = sim.log(3).and_then(|log| log.accepted_regime());
-    assert_eq!((accepted, decided(&sim, 3)), (regime(&sim, 2), fork));
+    until(&mut sim, |sim| history_id(sim, 2) != history_id(sim, 3));
+    let accepted = sim.log(3).and_then(|log| log.accepted_history());
+    assert_eq!((accepted, decided(&sim, 3)), (history_id(&sim, 2), fork));
 
     // Here it hears of later places, and there the leader is sure of the takeover.
     let log = |id| sim.log(id).expect("it is up").clone();
@@ -180,7 +180,7 @@ fn whoever_accepted_a_takeover_follows_it_although_it_learnt_later_places_of_the
     pass(&mut one, &mut three, |message| matches!(message, LogMessage::Status { .. }));
     pass(&mut three, &mut one, |message| matches!(message, LogMessage::Fetch { .. }));
     pass(&mut one, &mut three, |message| matches!(message, LogMessage::Learn(_)));
-    assert_eq!((three.regime(), three.decided()), (one.regime(), one.decided()));
+    assert_eq!((three.history_id(), three.decided()), (one.history_id(), one.decided()));
     two.handle_timeout(now + 60 * SECOND);
     pass(&mut two, &mut three, |message| match message {
         LogMessage::Beat(beat) => {
@@ -189,7 +189,7 @@ fn whoever_accepted_a_takeover_follows_it_although_it_learnt_later_places_of_the
         }
         _ => false,
     });
-    assert_eq!(three.regime(), two.regime());
+    assert_eq!(three.history_id(), two.history_id());
 }
 
 /// Two groups that were founded apart: 0, 1 and 2; then 3 and 4. What they say they have in common, as if said through
@@ -199,7 +199,7 @@ fn two_groups() -> Sim {
     sim.cut(&[0, 0, 0, 1, 1]);
     sim.say(1, 5);
     sim.pass(15 * SECOND);
-    assert_ne!(regime(&sim, 0), regime(&sim, 3));
+    assert_ne!(history_id(&sim, 0), history_id(&sim, 3));
     sim
 }
 
@@ -208,7 +208,7 @@ fn a_sleeper_of_a_dead_group_follows_a_healthy_one() {
     let mut sim = two_groups();
     sim.crash(0);
     sim.crash(1);
-    let stands = regime(&sim, 3);
+    let stands = history_id(&sim, 3);
     let before = decided(&sim, 3);
     // It has the lowest id, and would lead.
     sim.cut(&[0; 5]);
@@ -217,19 +217,19 @@ fn a_sleeper_of_a_dead_group_follows_a_healthy_one() {
     assert!(decided(&sim, 3) > before, "the healthy two go on at once");
     sim.pass(5 * SECOND);
     sim.assert_converged("it woke up");
-    assert_eq!(regime(&sim, 2), stands);
+    assert_eq!(history_id(&sim, 2), stands);
     assert_eq!(sim.check.broken, None);
 }
 
 #[test]
 fn of_two_healthy_groups_the_larger_stands_and_the_other_follows() {
     let mut sim = two_groups();
-    let stands = regime(&sim, 0);
+    let stands = history_id(&sim, 0);
     sim.cut(&[0; 5]);
     sim.say(2, 3);
     sim.pass(5 * SECOND);
     sim.assert_converged("met");
-    assert_eq!(regime(&sim, 4), stands);
+    assert_eq!(history_id(&sim, 4), stands);
     assert_eq!(sim.check.broken, None);
 }
 
@@ -246,7 +246,7 @@ fn a_history_shorter_than_the_others_snapshot_gives_way_to_it() {
     sim.heal();
     sim.pass(15 * SECOND);
     sim.assert_converged("met");
-    assert_eq!(regime(&sim, 4), Some(Regime::founded(0)));
+    assert_eq!(history_id(&sim, 4), Some(HistoryId::founded(0)));
     assert_eq!(sim.check.broken, None);
 }
 
@@ -257,7 +257,7 @@ fn the_larger_group_stands_though_one_of_it_is_met_later() {
     sim.cut(&[0, 0, 1, 1, 1]);
     sim.say(1, 5);
     sim.pass(15 * SECOND);
-    let stands = regime(&sim, 2);
+    let stands = history_id(&sim, 2);
     sim.cut(&[0, 0, 0, 0, 1]);
     // The leader is of the smaller group, which is the longer one soon.
     sim.say(2, 20);
@@ -265,7 +265,7 @@ fn the_larger_group_stands_though_one_of_it_is_met_later() {
     sim.cut(&[0; 5]);
     sim.pass(5 * SECOND);
     sim.assert_converged("met");
-    assert_eq!(regime(&sim, 0), stands);
+    assert_eq!(history_id(&sim, 0), stands);
     assert_eq!(sim.check.broken, None);
 }
 
@@ -277,14 +277,14 @@ fn where_neither_has_a_quorum_nobody_gives_up_what_is_confirmed() {
     }
     // The other of two is not gone for long enough to go on without it.
     sim.cut(&[0; 5]);
-    let before = [2, 3].map(|id| (regime(&sim, id), decided(&sim, id)));
+    let before = [2, 3].map(|id| (history_id(&sim, id), decided(&sim, id)));
     sim.pass(Duration::from_millis(200));
-    assert_eq!([2, 3].map(|id| (regime(&sim, id), decided(&sim, id))), before);
+    assert_eq!([2, 3].map(|id| (history_id(&sim, id), decided(&sim, id))), before);
     sim.restart(0);
     sim.restart(1);
     sim.pass(10 * SECOND);
     sim.assert_converged("two of three are back");
-    assert_eq!(regime(&sim, 3), before[0].0);
+    assert_eq!(history_id(&sim, 3), before[0].0);
     assert_eq!(sim.check.broken, None);
 }
 
@@ -295,15 +295,15 @@ fn a_history_is_not_given_up_while_its_voters_may_come_back() {
     sim.cut(&[0, 0, 1]);
     sim.say(1, 5);
     sim.pass(15 * SECOND);
-    let (stands, alone) = (regime(&sim, 0), regime(&sim, 2));
+    let (stands, alone) = (history_id(&sim, 0), history_id(&sim, 2));
     // 0 is out of reach for two seconds, in which 1 meets the other.
     sim.cut(&[0, 1, 1]);
     sim.pass(2 * SECOND);
-    assert_eq!((regime(&sim, 1), regime(&sim, 2)), (stands, alone));
+    assert_eq!((history_id(&sim, 1), history_id(&sim, 2)), (stands, alone));
     sim.cut(&[0; 3]);
     sim.pass(5 * SECOND);
     sim.assert_converged("all three");
-    assert_eq!(regime(&sim, 2), stands);
+    assert_eq!(history_id(&sim, 2), stands);
     assert_eq!(sim.check.broken, None);
 }
 
@@ -377,16 +377,16 @@ fn two_leaders_of_two_histories_do_not_answer_each_other_without_end() {
 #[test]
 fn whoever_took_over_goes_back_to_a_quorum_of_the_history_before() {
     let mut sim = settled(4);
-    let before = regime(&sim, 0);
+    let before = history_id(&sim, 0);
     sim.cut(&[0, 1, 1, 0]);
     sim.pass(SECOND);
     let now = sim.now;
     assert_eq!(sim.log_mut(1).map(|log| log.takeover(&[0, 3], now)), Some(Ok(())));
     sim.pass(SECOND);
-    assert_ne!(regime(&sim, 2), before);
+    assert_ne!(history_id(&sim, 2), before);
     sim.cut(&[0, 1, 0, 0]);
     sim.pass(20 * SECOND);
-    assert_eq!((regime(&sim, 2), decided(&sim, 2)), (before, decided(&sim, 0)));
+    assert_eq!((history_id(&sim, 2), decided(&sim, 2)), (before, decided(&sim, 0)));
     assert_eq!(sim.check.broken, None);
 }
 
@@ -402,13 +402,13 @@ fn a_takeover_beside_a_member_of_another_history_needs_no_vote_of_it() {
     // 0 is of a dead group. In reach is one of two voters of another.
     sim.cut(&[0, 0, 1, 0, 0]);
     sim.pass(SECOND);
-    let (now, before) = (sim.now, regime(&sim, 0));
+    let (now, before) = (sim.now, history_id(&sim, 0));
     assert_eq!(sim.log_mut(0).map(|log| log.takeover(&[1, 4], now)), Some(Ok(())));
     sim.pass(5 * SECOND);
-    assert!(regime(&sim, 0) > before, "it is decided");
+    assert!(history_id(&sim, 0) > before, "it is decided");
     sim.cut(&[0; 5]);
     sim.pass(10 * SECOND);
-    assert_eq!((regime(&sim, 0), regime(&sim, 2)), (regime(&sim, 3), regime(&sim, 3)));
+    assert_eq!((history_id(&sim, 0), history_id(&sim, 2)), (history_id(&sim, 3), history_id(&sim, 3)));
     assert_eq!(sim.check.broken, None);
 }
 
@@ -424,12 +424,12 @@ fn half_of_a_takeover_with_the_tie_breaker_stands_when_all_meet() {
     sim.crash(1);
     sim.cut(&[0; 4]);
     sim.pass(20 * SECOND);
-    assert_eq!(regime(&sim, 2), regime(&sim, 0));
+    assert_eq!(history_id(&sim, 2), history_id(&sim, 0));
     sim.restart(1);
-    let stands = regime(&sim, 1);
+    let stands = history_id(&sim, 1);
     sim.pass(10 * SECOND);
     sim.assert_converged("met");
-    assert_eq!((regime(&sim, 0), sim.check.broken.take()), (stands, None));
+    assert_eq!((history_id(&sim, 0), sim.check.broken.take()), (stands, None));
 }
 
 /// The other log loses all that this one said before the two had met.
@@ -452,8 +452,8 @@ fn whoever_hears_of_another_history_says_what_it_holds_once() {
         sent.filter(|sent| matches!(sent.message, LogMessage::Status { .. })).count()
     };
     answers(&mut log);
-    log.handle_message(1, LogMessage::Status { standing: other.standing(), reply: false }, now);
+    log.handle_message(1, LogMessage::Status { log_status: other.log_status(), reply: false }, now);
     assert_eq!(answers(&mut log), 1);
-    log.handle_message(1, LogMessage::Status { standing: other.standing(), reply: false }, now);
+    log.handle_message(1, LogMessage::Status { log_status: other.log_status(), reply: false }, now);
     assert_eq!(answers(&mut log), 0);
 }
