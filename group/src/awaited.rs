@@ -1,4 +1,9 @@
-//! The voters for whom a group waits.
+//! The voters for whom a group without a quorum waits, in words for people.
+//!
+//! Suppose that Ana's laptop is the only one of three that is open. She can chat, but nothing is confirmed, and
+//! [`Awaited::outlook`] tells her that "messages get their numbers when ben or cy is back". It names only voters that
+//! can come back with their votes. One that had no data directory, or was removed, cannot, and she would wait for it in
+//! vain.
 
 use std::fmt;
 

@@ -1,4 +1,9 @@
-//! Bodies of the history's lines: text, entries of the application, proposals and votes.
+//! The bodies of the log's records: chat messages, entries of the application, proposals and votes.
+//!
+//! The crate `history` orders records without reading them, and this module gives their bytes a meaning. An encoded
+//! [`Body`] begins with the number of its variant in four bytes, so a chat message can be told from a vote without
+//! decoding either. Bodies stay on disks across upgrades, so [`Body::read`] also understands the earlier form, which
+//! had the author inside the body.
 
 use bytes::Bytes;
 use history::{Author, Index, LogRecord, MessageId};
@@ -13,7 +18,7 @@ use crate::timestamp::Timestamp;
 /// An entry of the chat's history, as its author put it there.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Body {
-    /// A line of chat for everyone. Each member shows it at once.
+    /// A chat message for everyone. Each member shows it at once.
     Line(Line),
     /// An entry of the application. Each member delivers it once it is confirmed.
     Entry {
@@ -43,8 +48,8 @@ pub enum Body {
 }
 
 impl Body {
-    /// Reads the body of a line, along with its author. Returns `None` if this version cannot read it. Of an erased
-    /// line, it reads what remains.
+    /// Reads the body of a record, along with its author. Returns `None` if this version cannot read it. Of an erased
+    /// record, it reads what remains.
     pub fn read(record: &LogRecord) -> Option<(PeerId, Self)> {
         let body = history::readable(&record.body);
         if let Some(author) = record.author {
@@ -60,7 +65,7 @@ impl Body {
         (!is_forged).then_some((PeerId::new(author), overlay::decode(&[start, rest].concat()).ok()?))
     }
 
-    /// Returns true if the encoded body is a line of chat.
+    /// Returns true if the encoded body is a chat message.
     pub fn is_line(body: &[u8]) -> bool {
         Self::line(body).is_some()
     }
@@ -82,12 +87,12 @@ pub fn user_id(home: PeerId, number: u64) -> PeerId {
     PeerId::new(Author::user_id(home.uuid(), number))
 }
 
-/// A line of chat for everyone.
+/// A chat message for everyone.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Line {
     /// The author's name.
     pub name: Name,
-    /// The time of the line, by the author's clock.
+    /// The time of the message, by the author's clock.
     pub sent_at: Timestamp,
     /// The text.
     pub text: String,

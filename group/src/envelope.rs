@@ -52,7 +52,7 @@ pub(crate) enum Envelope {
     Disk(DiskReport),
     /// Tag 2, in answer to a hello: the names of the voters, whom the receiver may never meet.
     Voters(Vec<(PeerId, Name)>),
-    /// Tag 3, to the leader: displaced lines. The sender repeats them until its log has them.
+    /// Tag 3, to the leader: displaced records. The sender repeats them until its log has them.
     Offers(Vec<Offer>),
     /// Tag 4, urgent, from the leader to the voters: a request to renew its lease.
     Renewal(Renewal),
@@ -112,14 +112,14 @@ pub(crate) struct Hello {
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct DiskReport {
     pub(crate) state: DiskState,
-    /// The history to which the sender has offered all the displaced lines it can, and those that still wait.
+    /// The history to which the sender has offered all the displaced records it can, and those that still wait.
     pub(crate) salvaged: Option<(HistoryId<PeerId>, Holes)>,
     /// The id under which the sender voted before members had keys.
     pub(crate) former_id: Option<PeerId>,
 }
 
 impl DiskReport {
-    /// Returns the lines that still wait, or `None` while the disk may have more to offer to this history.
+    /// Returns the records that still wait, or `None` while the disk may have more to offer to this history.
     pub(crate) fn holes_in(&self, history: Option<HistoryId<PeerId>>) -> Option<&Holes> {
         self.salvaged.as_ref().filter(|(history_id, _)| Some(*history_id) == history).map(|(_, holes)| holes)
     }

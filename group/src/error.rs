@@ -108,7 +108,7 @@ pub enum SayError {
     Ended(#[from] Ended),
 }
 
-/// The backlog of unconfirmed lines is full: 1,000 lines or 1 MiB, and without a quorum 10,000 or 4 MiB.
+/// The backlog of unconfirmed messages is full: 1,000 messages or 1 MiB, and without a quorum 10,000 or 4 MiB.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Error)]
 #[error(
     "the room for unconfirmed messages is full, so nothing was sent: if `status` names missing voters, follow \
@@ -116,7 +116,7 @@ pub enum SayError {
 )]
 pub struct BacklogFull;
 
-/// The reasons why an entry was not appended, or has no known place.
+/// The reasons why an entry was not appended, or has no known index.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 #[non_exhaustive]
 pub enum AppendError {
@@ -126,7 +126,7 @@ pub enum AppendError {
     /// See [`BacklogFull`].
     #[error(transparent)]
     BacklogFull(#[from] BacklogFull),
-    /// The group confirmed the entry while this member was away, and this member does not know its place.
+    /// The group confirmed the entry while this member was away, and this member does not know its index.
     #[error("the entry is confirmed, but this member got a snapshot instead of its number: do not append it again")]
     Unplaced,
     /// A takeover has given up the entry, so it will never be confirmed. It is safe to append it again.
@@ -146,7 +146,7 @@ pub enum HistoryError {
     /// The search text contains no word, or too many.
     #[error("{0}")]
     Words(String),
-    /// This member does not keep that part of the history. The field is the first place that it has. A member with a
+    /// This member does not keep that part of the history. The field is the first index that it has. A member with a
     /// data directory keeps every entry that it learns.
     #[error("the history before #{0} is not kept here: read from there on, or start members with a data directory")]
     Gone(u64),

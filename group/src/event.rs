@@ -53,19 +53,19 @@ pub enum Event {
     Leader(Option<Leader>),
     /// A member said something to everyone. Each message has one such event, also at its author.
     Message(Message),
-    /// A message has its place in the history of every member.
+    /// A message has its index in the history of every member.
     Confirmed {
         /// The message.
         id: MessageId,
-        /// The place.
+        /// The index.
         index: Index,
     },
-    /// After a wrong takeover, this message or entry lost its place and waits for another. No other event takes a
+    /// After a wrong takeover, this message or entry lost its index and waits for another. No other event takes a
     /// confirmation back.
     Unconfirmed {
         /// The message or entry.
         id: MessageId,
-        /// The place that it had.
+        /// The index that it had.
         was: Index,
     },
     /// An entry of the application is confirmed. Every member gets all entries in the same order, each once. A newcomer
@@ -95,10 +95,10 @@ pub enum Event {
         /// A slice of a larger buffer: copy the part that you keep.
         bytes: Bytes,
     },
-    /// This member missed some lines of one author, and no member in reach has them any more. It may still show them if a
-    /// later member brings them.
+    /// This member missed some messages of one author, and no member in reach has them any more. It may still show them
+    /// if a later member brings them.
     Skipped {
-        /// The number of lines.
+        /// The number of messages.
         lines: u64,
     },
     /// The application took the events too late, and the stream discarded the oldest.
@@ -212,7 +212,7 @@ pub struct Leader {
     pub since: Timestamp,
 }
 
-/// A line of chat for everyone.
+/// A chat message for everyone.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Message {
     /// The id, which no other message ever has.
@@ -236,7 +236,7 @@ pub struct Message {
 /// An entry of the application in the history.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Entry {
-    /// The place in the history.
+    /// The index in the history.
     pub index: Index,
     /// The id, which no other entry ever has.
     pub id: MessageId,

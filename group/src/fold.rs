@@ -1,5 +1,16 @@
-//! The state that follows from the log: the proposals and the record of leaders. It stays right even if a wrong
-//! takeover undoes a part of the log.
+//! The group's own replicated state, which every member folds from the confirmed entries of the log.
+//!
+//! It holds the proposals, the record of leaders, the last lease, the keys of jobs that run once, the level of the
+//! group's rules, the requests to resize it, and the kind of its state machine. All members apply the same entries in
+//! the same order, so they agree on all this without a message of its own.
+//!
+//! A confirmed entry can still be taken back. Suppose that Ana has host c take over from a and b, which she believes
+//! dead but which are only cut off. When the two sides meet, one gives up its branch of the log, and with it perhaps
+//! the vote that decided a proposal. So a [`Fold`] keeps, beside the present state, the state at the last index that is
+//! final, and the entries since then that concern it. When the log takes one of those back, [`Fold::refold`] replays
+//! the rest, and returns the proposals that have changed, so that the application can be told.
+//!
+//! `kept` has the form in which a snapshot keeps the state.
 
 mod kept;
 
@@ -22,15 +33,15 @@ use crate::service::once::{self, Label, Labels, OnceKeys, Outcome, Outcomes, Run
 use crate::service::resize::{self, Resizes};
 use crate::text;
 
-/// The state at some place of the log, with enough of it to go back as far as the log can.
+/// The state at some index of the log, with enough of it to go back as far as the log can.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Fold {
-    /// The state at the last place that is final.
+    /// The state at the last index that is final.
     base: State,
     /// The later entries that concern the state. They share their memory with the log.
     since: VecDeque<(u64, Arc<Entry<PeerId>>)>,
     state: State,
-    /// The place up to which `state` is valid.
+    /// The index up to which `state` is valid.
     at: u64,
     /// True if `state` still contains entries that the log has taken back.
     stale: bool,
@@ -39,7 +50,7 @@ pub(crate) struct Fold {
     pub(crate) has_fixed_voters: bool,
 }
 
-/// The state after the entries up to some place. A snapshot keeps it in this form.
+/// The state after the entries up to some index. A snapshot keeps it in this form.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct State {
     proposals: Proposals,
@@ -215,7 +226,7 @@ impl Fold {
         &self.state.outcomes
     }
 
-    /// Applies the next decided entries, from the place `index` on. Returns the proposals that changed.
+    /// Applies the next decided entries, from `index` on. Returns the proposals that changed.
     pub(crate) fn decide(&mut self, index: Index, piece: &Piece<PeerId>, applies: bool) -> Vec<MessageId> {
         if index.number() <= self.at {
             // A new log begins.
@@ -226,7 +237,7 @@ impl Fold {
         self.lease.decide(index, piece);
         let mut changed = self.refold();
         self.at = index.number() + piece.count() - 1;
-        // Most lines are chat.
+        // Most records are chat.
         let concerns_state = piece.records().is_none_or(|lines| lines.bodies().any(is_step));
         if !applies || !concerns_state {
             return changed;
@@ -240,7 +251,7 @@ impl Fold {
         changed
     }
 
-    /// Takes back the entry at a place, which is the last one.
+    /// Takes back the entry at an index, which is the last one.
     pub(crate) fn undecide(&mut self, index: u64) {
         self.at = self.at.min(index.saturating_sub(1));
         self.lease = Record::UnknownThrough(self.at);
@@ -263,7 +274,7 @@ impl Fold {
         views.filter(|view| before.proposals.view(view.id).as_ref() != Some(view)).map(|view| view.id).collect()
     }
 
-    /// Restores the state that a snapshot kept for a place. Returns the proposals that changed.
+    /// Restores the state that a snapshot kept for an index. Returns the proposals that changed.
     pub(crate) fn restore(&mut self, index: u64, kept: &[u8]) -> Vec<MessageId> {
         let (state, lease) = kept::decode(kept).unwrap_or_else(|error| {
             error!(%error, index, "cannot read the state of a snapshot");
@@ -277,7 +288,7 @@ impl Fold {
         self.refold()
     }
 
-    /// Makes all entries up to a place final.
+    /// Makes all entries up to an index final.
     pub(crate) fn trim(&mut self, base: u64) {
         while self.since.front().is_some_and(|(place, _)| *place <= base) {
             let entry = self.since.pop_front();

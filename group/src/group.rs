@@ -1,16 +1,12 @@
 //! [`Group`], the state machine of one member: the inputs of its driver, and the commands of its application.
 //!
-//! A *driver* owns the sockets, the disk and the clock. It passes in one input at a time, and carries out the outputs.
+//! The driver owns the sockets, the disk and the clock. It passes in one input at a time, and carries out the outputs.
 //! When Ana writes a message, her driver calls [`Group::say`], and then gets an [`Output::Send`] from
 //! [`Group::poll_output`]. Ben's driver passes those bytes to [`Group::handle_frames`], and gets an [`Output::News`]
 //! that shows him the message.
 //!
 //! The methods in this file only hand their input to the right parts of the [`Engine`], which is the place to read
-//! next. The *roster* is the leader's list of members, and a *user* chats through a member's *gateway* without being a
-//! member. The *history* is the replicated log, and the *voters* are the members whose quorum confirms its entries.
-//! With *fixed voters*, a group has a set number of voters and stops without a majority. Such a group is identified by
-//! its *initial configuration*, the ids of its founders, and its leader works only under a *lease*. A *run* is one
-//! lifetime of a member's process. `docs/glossary.md` has the other terms.
+//! next. The [crate's documentation](crate#terms) explains the terms that all parts share.
 //!
 //! # The parts of a member
 //!
@@ -342,9 +338,8 @@ impl Group {
         self.engine.cx.outbox.pop_layer_input()
     }
 
-    /// Returns a read of the *displaced* messages: those that were confirmed in a history that lost a merge, and that
-    /// the disk has saved so that they can be offered again. Poll it after the last output, and serve it after all
-    /// writes so far.
+    /// Returns a read of the messages that were confirmed in a history that lost a merge, and that the disk has saved
+    /// so that they can be offered again. Poll it after the last output, and serve it after all writes so far.
     pub fn poll_displaced(&mut self) -> Option<DisplacedRead> {
         self.engine.layers.recovery.poll_read()
     }

@@ -31,7 +31,7 @@ pub(crate) struct Led {
 /// A new leader's note about itself.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct Note {
-    /// The leader before it, for a record without an entry: a founder writes none, since its lines begin the log.
+    /// The leader before it, for a record without an entry: a founder writes none, since its records begin the log.
     pub(crate) former: Option<Led>,
     pub(crate) leader: Led,
 }

@@ -1,17 +1,12 @@
 //! The leader's lease, as the log records it and as messages renew it.
 //!
-//! A leader that is cut off does not know that it has been replaced. So it may work only while it holds a *lease*,
-//! which a majority of the voters keeps renewing, and its successor waits until that lease must have run out.
+//! A leader that is cut off does not know that it has been replaced. So it may work only while it holds a lease, which
+//! a majority of the voters keeps renewing, and its successor waits until that lease must have run out.
 //!
 //! Members may be configured with different lengths, so the successor has to learn how long to wait. Suppose that host
 //! a leads with a lease of 5 s, and that its job may take 2 s to stop. It first appends a *note*, a log entry that only
 //! the members read, which says "7 s, held by a". If a dies, its successor b finds that note and waits. If a hands over
 //! in good order, it stops its job and appends a *release*, a note of length zero, so that b need not wait.
-//!
-//! The *voters* are the members whose majority decides the entries of the Paxos log. A group has *fixed voters* if it
-//! was founded with a set number of them, and its *founder* is the member that started it. A *history* is one
-//! replicated log: a person who forces the group to go on without lost voters begins another. A group's *level* is the
-//! version of the rules that it follows, and raising it shuts older programs out.
 //!
 //! This file defines the note (`Outstanding`), what a member knows of the last one (`Record`), and the heartbeat that
 //! renews the lease (`Renewal`). `leasing` makes the decisions and explains why they are safe, `rounds` counts the

@@ -9,7 +9,7 @@
 //! - **One member:** `group` has [`Group`], which takes the inputs. The top of `group.rs` has a map of its parts. The
 //!   rules of the election and of the log are in the crates `election` and `history`.
 //! - **Between members:** `message` has the messages, and `envelope` those that were added after the protocol was
-//!   frozen. `body` has the bodies of the history's lines, and `private_line` a private message.
+//!   frozen. `body` has the bodies of the log's records, and `private_line` a private message.
 //! - **Who is in the group:** `roster` lists everybody, `presence` knows who is here, and `register` who was removed.
 //!   `name` and `key` say when two names are the same, and `kinship` whether a peer is of a remembered group.
 //! - **What follows from the log:** `fold` derives it, with `proposals` and the record of `leaders`.
@@ -20,7 +20,28 @@
 //! - **For the application:** `event`, `news`, `report`, `reply`, `fence` and `error` are what it gets, and `limits` and
 //!   `text` bound what it gives. `pattern`, `words` and `filter` serve searches, and `calc` does the arithmetic of a
 //!   request.
-//! - **Layers above:** they plug in at `extension`, and `tags` lists the tags of their envelopes.
+//! - **Layers above:** they plug in at `layer`, and `tags` lists the tags of their envelopes.
+//!
+//! # Terms
+//!
+//! These words have a meaning of their own throughout the crate. `docs/glossary.md` has those that users see.
+//!
+//! - The *roster* is the leader's list of everybody in the group. Its *register* holds the decisions to *bar* a removed
+//!   peer or to let it back in. A *partner* is a peer that is both reachable and in the roster. Only partners take part
+//!   in elections and receive new records.
+//! - A *user* is anybody in the chat, and takes part through a member, their *home*. Each member is the home of its own
+//!   user, and of the clients of its *gateway*, a port for people who run no member.
+//! - A *run* is one lifetime of a member's process. The *rank* by which the election prefers members is their priority,
+//!   and then their order of joining.
+//! - A *record* is a log entry that an author has sent, such as a chat message or a vote on a proposal. It waits in the
+//!   *pool* until it is *confirmed*, or *decided*, which both mean committed. A *note* is an entry of the leader's own.
+//! - The *history* is the replicated log together with the pool. The log can branch, and each branch is called a
+//!   history too. A second one begins if members found a group apart, or with a *takeover*, the decision to go on
+//!   without lost voters. When two meet, one gives way.
+//! - A group with *fixed voters* was founded with `--voters`, and is identified by its initial configuration. It has a
+//!   set number of *seats* for voters. A *spare* is a member that could take one, and an *observer* never does.
+//! - A group's *level* is the version of the rules by which its members read the log.
+//! - The application holds a *guard* for as long as it works under the leader's lease.
 //!
 //! # Driving it
 //!
@@ -39,9 +60,6 @@
 //! peers.
 //!
 //! This crate reads no clock, opens no socket and starts no task: the same inputs lead to the same outputs.
-//!
-//! A peer is a *partner* while it is both reachable and in the roster. Only partners take part in elections and receive
-//! new lines.
 //!
 //! # Example
 //!

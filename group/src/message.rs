@@ -1,4 +1,7 @@
-//! Messages between members.
+//! The messages between members, and their form on the wire.
+//!
+//! Members of different releases share a group during an upgrade, so the variants of [`Message`] and their order are
+//! frozen. Later additions travel in an [`Envelope`], which an older member drops. `golden.rs` pins the bytes.
 //!
 //! The first byte of a frame is its kind. After [`MESSAGE`] comes a [`Message`] in bincode; after [`CAST`] come the
 //! cast bytes, unchanged. Casts have a kind of their own because a flood of them is the heaviest load of a mesh.
@@ -46,7 +49,7 @@ pub(crate) enum Message {
     Refused { user: PeerId, name: Name, refusal: NameRefusal },
     /// A message of the election, opaque here. It is urgent.
     Election(election::Message<PeerId>),
-    /// A line of the history, or the repair of lost lines.
+    /// Records on their way into the log, or the repair of lost ones.
     Pool(history::Message),
     /// A private message to a user of the receiver, which answers with `PrivateAck` once the user has it.
     Private(PrivateLine),
@@ -61,7 +64,7 @@ pub(crate) enum Message {
     /// The claims of a home about the users of its gateway, each with the user's id. A home repeats them until the
     /// leader's roster agrees, or `Refused` comes.
     Claims(Vec<(PeerId, Claim)>),
-    /// A message of the confirmed log that names lines which the receiver has, opaque here.
+    /// A message of the confirmed log that names records which the receiver has, opaque here.
     Compact(Box<CompactAccept<PeerId>>),
     /// The decisions about removed peers that the leader's roster lacks. A member reminds the leader once a second.
     Decisions(Vec<Decision>),
@@ -94,12 +97,12 @@ pub(crate) struct Welcome {
     pub(crate) roster: Roster,
     /// The members of the roster that the leader cannot reach. The newcomer treats them as gone.
     pub(crate) absent: Vec<PeerId>,
-    /// The confirmed lines that the leader's pool has passed on. The newcomer's pool skips them, because the log
+    /// The confirmed records that the leader's pool has passed on. The newcomer's pool skips them, because the log
     /// delivers them.
     pub(crate) baseline: Baseline,
-    /// The lineage of the leader's log, and the number of its decided places.
+    /// The lineage of the leader's log, and the number of its decided entries.
     pub(crate) decided: (Lineage<PeerId>, u64),
-    /// The last confirmed lines, with their places.
+    /// The last confirmed records, with their indexes.
     pub(crate) recent: Vec<(Index, LogRecord)>,
 }
 
@@ -216,7 +219,7 @@ impl Message {
     }
 
     /// Returns true if only members may send this message. Newcomers and other groups need the rest, and so do peers
-    /// that answer a request. Pools compare their lines as soon as one side knows the other.
+    /// that answer a request. Pools compare their records as soon as one side knows the other.
     pub(crate) fn is_for_members(&self) -> bool {
         match self {
             Self::Pool(message) => matches!(message, history::Message::Records(_)),

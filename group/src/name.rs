@@ -1,4 +1,11 @@
 //! Names of 1 to 32 characters. In a group they are unique, regardless of case and of the composition of letters.
+//!
+//! People address and recognise each other by name, so two names must not look the same. `Ana` and `ana` are therefore
+//! one name, as are an `é` that is one character and an `e` with a combining accent. A [`Name`] keeps the text as it
+//! was given, and is compared by its [key](Name::key). For the same reason it has no white space and no invisible
+//! character. It does not begin with `@` or `/`, because commands do.
+//!
+//! When two groups meet and each has a Bob, neither can be turned away, so [`Names`] finds a free name such as `Bob-2`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;

@@ -1,5 +1,9 @@
-//! Events on their way to the application. Those about the lines of one batch stay together, as do casts that came
-//! together. They become single events when somebody takes them.
+//! Events on their way to the application, in a form that keeps a whole batch of them in one value.
+//!
+//! Suppose that a batch brings a hundred messages from Ana. That makes one [`News`], which shares the batch's encoded
+//! bytes, and a second one when the log confirms the batch. So the queues on the way to the application handle two
+//! items instead of two hundred, and a message is decoded only when somebody takes it from the iterator. A program's
+//! casts, which bypass the log, stay together in the same way if they came together.
 
 use std::ops::Range;
 use std::{slice, vec};
@@ -16,7 +20,7 @@ use crate::name::Name;
 use crate::text;
 use crate::timestamp::Timestamp;
 
-/// One event, or several in a row: casts, or about the lines of one batch. The iterator returns them one by one.
+/// One event, or several in a row: casts, or about the records of one batch. The iterator returns them one by one.
 #[derive(Clone, Debug)]
 pub struct News(Kind);
 
@@ -26,7 +30,7 @@ enum Kind {
     Casts(PeerId, vec::IntoIter<Bytes>),
     Messages(Messages),
     Entries(vec::IntoIter<Entry>),
-    /// The next confirmed line, its place, and the number of lines left.
+    /// The next confirmed message, its index, and the number of messages left.
     Confirmed(MessageId, Index, u64),
 }
 
@@ -42,7 +46,7 @@ impl News {
         Self(Kind::Casts(from, casts.into_iter()))
     }
 
-    /// Returns the messages in a batch. Returns `None` if its lines do not name their author, as in earlier versions.
+    /// Returns the messages in a batch. Returns `None` if its records do not name their author, as in earlier versions.
     pub fn messages(lines: &Batch) -> Option<Self> {
         let from_id = PeerId::new(lines.author()?.id());
         let id = lines.ids().next()?;
@@ -50,7 +54,7 @@ impl News {
         Some(Self(Kind::Messages(Messages { id, left, from_id, from: None, bodies: lines.clone().into_bodies() })))
     }
 
-    /// Returns the confirmations of a batch of messages, from the place `index` on.
+    /// Returns the confirmations of a batch of messages, from `index` on.
     pub(crate) fn confirmed(index: Index, lines: &Batch) -> Option<Self> {
         Some(Self(Kind::Confirmed(lines.ids().next()?, index, lines.count())))
     }
@@ -152,19 +156,19 @@ impl Iterator for News {
     }
 }
 
-/// The lines of chat in a batch.
+/// The chat messages in a batch.
 #[derive(Clone, Debug)]
 struct Messages {
-    /// The id of the next line.
+    /// The id of the next message.
     id: MessageId,
     left: u64,
     from_id: PeerId,
-    /// The name in the last line. Most lines have the same.
+    /// The name in the last message. Most messages have the same.
     from: Option<Name>,
     bodies: Bodies,
 }
 
-/// A line of chat, without the number of its kind of [`Body`].
+/// A chat message, without the number of its kind of [`Body`].
 #[derive(Deserialize)]
 struct EncodedLine<'a> {
     name: &'a [u8],
@@ -190,7 +194,7 @@ impl Iterator for Messages {
     }
 }
 
-/// Reads a line of chat. Returns `None` for other entries, and for lines that this version cannot read.
+/// Reads a chat message. Returns `None` for other entries, and for messages that this version cannot read.
 #[inline]
 fn read(id: MessageId, body: &[u8], from: &mut Option<Name>) -> Option<(Name, String, Timestamp)> {
     if let Ok(EncodedLine { name, sent_at, text }) = overlay::decode(Body::line(body)?) {

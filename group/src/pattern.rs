@@ -1,4 +1,11 @@
 //! What a search looks for (pure): words, phrases, prefixes and authors.
+//!
+//! If Ana searches for `"disk full" back* from:ben`, a message is found if Ben wrote it, has `disk` directly before
+//! `full`, and has a word that begins with `back`. Query and message are both split by [`Words`], so case and
+//! punctuation do not matter.
+//!
+//! An index of words can narrow a search down by [`Pattern::terms`]. Those say nothing about order or authors, so
+//! [`Pattern::matches`] decides about each message, whether it comes from the disk or from memory.
 
 use std::collections::BTreeSet;
 

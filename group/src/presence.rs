@@ -4,8 +4,8 @@
 //! loses a member, it announces that the member's users left, and hides them from lists. Later the leader decides
 //! whether the member keeps its seniority.
 //!
-//! Users belong to one run of their home. A peer shows them while it reaches that run, or expects its link. So nobody
-//! hears of the users of a former run when their home is back.
+//! Users belong to one run of their home, the member through which they chat. A peer shows them while it reaches that
+//! run, or expects its link. So nobody hears of the users of a former run when their home is back.
 
 mod member;
 

@@ -9,9 +9,9 @@
 //! - the leader notes that the proposal was open for a day;
 //! - the last missing elector consents.
 //!
-//! The decision is final only within one history. After a wrong takeover, or when two separately founded groups meet,
-//! the log gives up one history for another. Its proposals and votes then wait for new places like any line, and the
-//! members of that time decide anew.
+//! The decision is final only within one history. After a person has had some members take over from others that were
+//! only cut off, or when two separately founded groups meet, the log gives up one history for another. Its proposals
+//! and votes then wait for new indexes like any record, and the members of that time decide anew.
 //!
 //! If a leader dies, its notes may stand in the log twice or be missing. The next leader adds the missing ones. A
 //! repeated note does nothing, unless it names other members. Votes before the note of the electors count as soon as
@@ -89,7 +89,7 @@ pub(crate) enum Step {
     Note(Note),
 }
 
-/// All proposals, up to some place of the log.
+/// All proposals, up to some index of the log.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Proposals {
     /// The number of proposals ever made, which is also the number of the last one.

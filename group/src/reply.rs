@@ -7,23 +7,23 @@ use serde::Serialize;
 use crate::event::{Member, Message};
 use crate::text;
 
-/// A line of the history.
+/// A chat message of the history.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Line {
-    /// The place in the history; `None` while the line is unconfirmed.
+    /// The index in the history; `None` while the message is unconfirmed.
     pub index: Option<Index>,
     /// The message.
     #[serde(flatten)]
     pub message: Message,
 }
 
-/// A range of the history in its order, with the unconfirmed lines last.
+/// A range of the history in its order, with the unconfirmed messages last.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
 pub struct Page {
-    /// The lines.
+    /// The messages.
     #[serde(rename = "entries")]
     pub lines: Vec<Line>,
-    /// True if the history has more such lines than the query asked for.
+    /// True if the history has more such messages than the query asked for.
     pub more: bool,
 }
 

@@ -1,7 +1,7 @@
 //! What a member tells its application when its history has changed in a way that no event describes.
 //!
 //! For example, two halves of a group have each confirmed messages, and then meet again. One history gives way. Its
-//! entries are *displaced*, and the group confirms them again where it can. [`Report::Merged`] says how that went.
+//! entries are displaced, and the group confirms them again where it can. [`Report::Merged`] says how that went.
 
 use std::fmt;
 

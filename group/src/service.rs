@@ -1,13 +1,13 @@
 //! What services need beyond a chat: a fixed number of voters, jobs that run once, and replicated state.
 //!
-//! A chat prefers to go on. Any member may found a group, and the *voters*, who confirm the entries of the log, shrink
-//! to one as members leave. A service prefers to stop: if hosts a, b and c share a nightly job, and a restarts with an
-//! empty disk while it is cut off, it must not found a second group and run the job too. So a group with *fixed voters*
-//! is founded once, by members that have all stored the same [`InitialConfig`], the list of their ids. It never mixes
-//! with another group, and stops without a majority of its voters.
+//! A chat prefers to go on. Any member may found a group, and the voters shrink to one as members leave. A service
+//! prefers to stop: if hosts a, b and c share a nightly job, and a restarts with an empty disk while it is cut off, it
+//! must not found a second group and run the job too. So a group with *fixed voters* is founded once, by members that
+//! have all stored the same [`InitialConfig`], the list of their ids. It never mixes with another group, and stops
+//! without a majority of its voters.
 //!
-//! This file has the settings of such a member ([`Service`]), and what it asks of its *driver*, the code that does the
-//! I/O ([`DriverAction`]). The submodules are these:
+//! This file has the settings of such a member ([`Service`]), and what it asks of its driver ([`DriverAction`]). The
+//! submodules are these:
 //!
 //! - Getting into a group: `initial_config`, `origin`, `bootstrap`, `choice`, `obstacle`, `foreigners` and
 //!   `locked_out`.
@@ -65,16 +65,15 @@ use crate::error::Ended;
 use crate::name::Name;
 use crate::text;
 
-/// The longest time that a leader may take to stop its work after its *lease*, the permission to work that a majority
-/// keeps renewing, has ended. A successor that knows nothing about its predecessor has to wait this long, beyond the
-/// longest lease.
+/// The longest time that a leader may take to stop its work after its lease has ended. A successor that knows nothing
+/// about its predecessor has to wait this long, beyond the longest lease.
 pub const MAX_STOPPING: Duration = Duration::from_secs(60);
 
 /// The settings beside [`Settings`](crate::Settings): see [`Group::with_service`](crate::Group::with_service).
 #[derive(Clone, Debug, Default)]
 pub struct Service {
-    /// A number of voters that the group must have, or have had. Without it, a member that has no *history* yet, which
-    /// is the log of a group, joins a group with or without fixed voters.
+    /// A number of voters that the group must have, or have had. Without it, a member that has no log yet joins a group
+    /// with or without fixed voters.
     pub voters: Option<VoterCount>,
     /// The initial configuration that the disk has kept.
     pub initial_config: Option<InitialConfig>,
@@ -134,7 +133,7 @@ pub enum DriverAction {
     Store(InitialConfig),
     /// The same for an origin, which is to come back in [`Recovered::origin`](crate::Recovered::origin).
     StoreOrigin(Origin),
-    /// From now on exactly these peers get no *links* (connections to this member), because they have another history.
+    /// From now on exactly these peers get no links to this member, because they have another history.
     Refuse(BTreeSet<PeerId>),
     /// Close the link to this peer. Either side may dial again at once.
     Disconnect(PeerId),

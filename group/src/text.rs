@@ -1,4 +1,9 @@
 //! Rules for the text of messages, and safe display: no text can forge a line or move the cursor of a terminal.
+//!
+//! Any member can send any text. If Ben's message held a newline and then `[ana] yes`, a terminal would show a message
+//! that Ana never wrote. So [`check`] limits only a text's length, and whoever shows it calls [`escape`], which writes
+//! such characters out, here as `\n`. The other classes of characters here serve names, in which those that cannot be
+//! seen are refused.
 
 use std::borrow::Cow;
 use std::fmt::{Display, Write as _};

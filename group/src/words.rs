@@ -10,7 +10,7 @@ use crate::error::HistoryError;
 use crate::key::key;
 use crate::text;
 
-/// The longest word, in characters. Lines and search texts both have longer words cut to this length.
+/// The longest word, in characters. Messages and search texts both have longer words cut to this length.
 const MAX_WORD_CHARS: usize = 64;
 
 /// The most different words in one search.

@@ -1,4 +1,12 @@
 //! How long a member that was unfit must keep up before it may displace a leader.
+//!
+//! Suppose that host a has the highest rank, and gives up the lead because its disk is slow. As a follower it may soon
+//! look fit again. If it took the lead back at once, the trouble could return, and each such turn interrupts the
+//! leader's work twice. So a waits for ten timeouts after it was last unfit, and four times as long for each further
+//! loss of the lead, up to an hour.
+//!
+//! If its link was the cause, waiting proves nothing, because a follower's link has less to carry. It then also owes a
+//! trial, a burst of data that shows its bandwidth.
 
 use std::time::{Duration, Instant};
 

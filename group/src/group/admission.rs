@@ -1,17 +1,16 @@
 //! Decides, at the leader, who is in the group and under which name.
 //!
-//! Only the leader edits the *roster*, the list of everybody in the group, so it alone can keep names unique. Suppose
-//! that a peer asks to join as `ana`, and the roster already has somebody of that name, its *holder*. The holder may be
-//! another Ana, and then the newcomer must be refused. But it may also be the same Ana, whose host has just lost its
-//! power and come back. [`judge`] tells these cases apart, and waits while it cannot.
+//! Only the leader edits the roster of members, so it alone can keep names unique. Suppose that a peer asks to join as
+//! `ana`, and the roster already has somebody of that name, its *holder*. The holder may be another Ana, and then the
+//! newcomer must be refused. But it may also be the same Ana, whose host has just lost its power and come back.
+//! [`judge`] tells these cases apart, and waits while it cannot.
 //!
-//! Everybody in the chat is a *user*, and takes part through a member, its *home*. A member is the home of its own user
-//! and of the clients of its *gateway*, a port through which people chat without being members. Each start of a
-//! member's process is a *run*. A member with a data directory has a *lasting identity*: its next run has the same id.
-//! The roster's *register* remembers which such member was the *last holder* of each name, and which peers are removed.
+//! A member with a data directory keeps its id from one run of its process to the next. The roster's register remembers
+//! which such member last had each name, and which peers are removed.
 //!
-//! This file admits and drops members. `users` deals with the users of gateways and with renaming, and `removal` with
-//! removing a member for good. All three edit the roster through [`Members`], and the edits are published later.
+//! This file admits and drops members. `users` deals with the users who chat through a member's gateway and with
+//! renaming, and `removal` with removing a member for good. All three edit the roster through [`Members`], and the
+//! edits are published later.
 
 mod removal;
 mod users;

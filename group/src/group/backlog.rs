@@ -1,8 +1,8 @@
 //! The messages and entries that a member has, but that the group has not confirmed yet.
 //!
-//! A *message* is a line of chat, and an *entry* is any item for the *history*, the group's replicated log. A message
-//! is shown at once, and confirmed when a quorum has stored it. That takes a moment in a healthy group. Two laptops
-//! that chat while the other three are away collect a backlog, which this view lists and measures.
+//! A chat message is shown at once, and confirmed when a quorum has stored it in the replicated log. That takes a
+//! moment in a healthy group. Two laptops that chat while the other three are away collect a backlog, which this view
+//! lists and measures.
 
 use history::MessageId;
 

@@ -1,11 +1,10 @@
 //! [`Context`], the three things that nearly every part of a member needs: the time, the history and the queue of
 //! outputs.
 //!
-//! A member is a state machine without I/O. Its *engine* holds its *parts*, such as membership and voting, and its
-//! *driver* carries out the outputs. The *history* is the replicated log. The engine lends the context to the parts as
-//! the argument `cx`. To put a proposal to the group, for example, a part reads `cx.now`, adds an entry through
-//! `cx.timeline`, and may report an error in `cx.outbox`. It is a struct apart from the engine, so that a part can
-//! change it while that part is itself borrowed from the engine.
+//! A member is a state machine without I/O, whose engine holds parts such as membership and voting. The engine lends
+//! the context to the parts as the argument `cx`. To put a proposal to the group, for example, a part reads `cx.now`,
+//! adds an entry through `cx.timeline`, and may report an error in `cx.outbox`. It is a struct apart from the engine,
+//! so that a part can change it while that part is itself borrowed from the engine.
 
 use super::now::Now;
 use super::outbox::Outbox;

@@ -1,13 +1,13 @@
 //! Holds the parts of one member, and carries what happens in one part to the others.
 //!
-//! A member is a state machine, whose *driver* does the I/O and passes in one input at a time. One input often concerns
+//! A member is a state machine, whose driver does the I/O and passes in one input at a time. One input often concerns
 //! many parts. Suppose that the leader a dies, and the driver tells b that a is unreachable:
 //!
 //! 1. The peer view ([`Members`]) tells the election, in which b is next in rank and takes the lead.
-//! 2. [`Membership`] follows the election. It tells the log, and takes over the *roster*, the list of members.
+//! 2. [`Membership`] follows the election. It tells the log, and takes over the roster of members.
 //! 3. [`Requests`] and [`Users`] send the new leader whatever a has left unanswered.
-//! 4. Once a quorum has answered, the log has a *ballot*, its number for b's term. Then [`Layers`] takes the *lease*,
-//!    the leader's permission to work.
+//! 4. Once a quorum has answered, the log has a ballot for b's term. Then [`Layers`] takes the lease, under which the
+//!    application may work.
 //!
 //! A part owns its fields, and takes the lower parts that it needs as arguments. It never calls a higher part, but
 //! queues an event instead. [`Group`](super::Group) gives each input to the parts that it concerns, and then calls one
@@ -20,13 +20,7 @@
 //! The submodules hold the rest of the engine. [`receive`] dispatches messages from peers, [`to_leader`] carries
 //! requests to the leader and serves them there, and [`visibility`] decides which peers the parts see. [`saved_state`]
 //! tracks the application's own state, and [`removals`] holds back the removals that need a quorum. [`rising`] takes a
-//! group without fixed voters to level 4.
-//!
-//! The *history* is the replicated log, and the *voters* are the members whose quorum confirms its entries. A group
-//! with *fixed voters* has a set number of *seats* for them, and a *spare* is a member that could take one. Such a
-//! group is identified by its *initial configuration*, the ids of its founders, and has a *level*, the version of its
-//! rules. The application holds a *guard* while it works under the lease. A *note* is a log entry in which the leader
-//! records something for the group itself.
+//! group without fixed voters to level 4 of the rules, which shuts version 0.1.6 out.
 
 mod receive;
 mod removals;
@@ -80,12 +74,12 @@ pub(super) struct Engine {
     pub(super) replies: Replies,
     /// The barriers for which this peer, as the leader, makes requests for removals wait.
     removal_barriers: RemovalBarriers,
-    /// Pending roster changes, or *claims*, for the users of this peer's gateway, who chat through it without being
+    /// Pending roster changes, or claims, for the users of this peer's gateway, who chat through it without being
     /// members.
     pub(super) users: Users,
     /// Private messages.
     pub(super) direct: DirectMessages,
-    /// Proposals and votes, and the *fold*, which is the state that follows from the confirmed log.
+    /// Proposals and votes, and the fold, which is the state that follows from the confirmed log.
     pub(super) voting: Voting,
     /// The peers that have sent something in the name of another.
     pub(super) forgers: Forgers,
@@ -237,7 +231,7 @@ impl Engine {
             self.advance_departure(Vote::MayBeNeeded);
         }
         let output = self.cx.outbox.pop();
-        // A member is *bound* to a level, and refuses peers that do not understand it, as soon as it stores an entry of
+        // A member is bound to a level, and refuses peers that do not understand it, as soon as it stores an entry of
         // that level, even an unconfirmed one. The entry may yet be confirmed, and a peer that does not understand it
         // would compute other results (decision 24).
         if let Some(Output::Write(write)) = &output {

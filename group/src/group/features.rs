@@ -1,6 +1,6 @@
 //! The methods of [`Group`] that tell which version a peer runs, and which role it has.
 //!
-//! Each member begins a contact with a *hello*, which has its version and a bit for each role.
+//! Each member begins a contact with a hello, which has its version and a bit for each role.
 
 use overlay::PeerId;
 

@@ -2,7 +2,7 @@
 //!
 //! The id of a message derives from its author's id, so every member can tell if c sends a message that claims to be
 //! Ben's. Other parts drop such a message, and report c here. A faulty peer may send thousands, so this module
-//! remembers whom it has warned of, and the log gets one line for each.
+//! remembers whom it has warned of, and logs one warning for each.
 
 use std::collections::BTreeSet;
 

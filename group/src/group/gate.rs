@@ -1,28 +1,28 @@
 //! Keeps a group with fixed voters apart from other groups, and from programs that are too old for it.
 //!
-//! Suppose that hosts a, b and c were founded with `--voters 3`, which *fixes* the number of members that confirm the
-//! *history*, their replicated log. Host d has the same secret but another history. Groups without fixed voters merge
-//! when they meet, and one history loses. This group's locks rely on its history, so its members must not even hold an
-//! election with d. The gate therefore *blocks* each newly reachable peer, which hides it from all other parts of this
-//! member, until the peer has shown two things:
+//! Suppose that hosts a, b and c were founded with `--voters 3`. Host d has the same secret but another history, a
+//! replicated log that does not continue theirs. Groups without fixed voters merge when they meet, and one history
+//! loses. This group's locks rely on its history, so its members must not even hold an election with d. The gate
+//! therefore *blocks* each newly reachable peer, which hides it from all other parts of this member, until the peer has
+//! shown two things:
 //!
-//! - Its *bootstrap state*, which says what history it is bound to, names the same sealed *initial configuration*. That
-//!   is the initial configuration: the ids of the founders, *sealed* once all of them have stored it.
-//! - It understands the *level*, the version of the group's rules, to which this member is bound. Peers that read one
-//!   log by different rules would disagree.
+//! - Its bootstrap state, which says what history it is bound to, names the same initial configuration. That lists the
+//!   ids of the founders, and must be sealed, which it is once all of them have stored it.
+//! - It understands the version of the group's rules, or level, to which this member is bound. Peers that read one log
+//!   by different rules would disagree.
 //!
-//! A *blank* peer, which has no history, learns the initial configuration from this member's bootstrap state, stores
-//! it, and then passes. A peer with another history, a *foreigner*, never will. It is *refused*: a [`DriverAction`]
-//! tells the driver, which does the I/O, to deny it links for a while. So is a peer that is too old.
+//! A blank peer, which has no history, learns the initial configuration from this member's bootstrap state, stores it,
+//! and then passes. A peer with another history, a *foreigner*, never will. It is *refused*: a [`DriverAction`] tells
+//! the driver to deny it links for a while. So is a peer that is too old.
 //!
 //! All this applies while the member is *strict*: it insists on fixed voters, has an initial configuration, or has been
 //! offered one. Any other member blocks only peers that are too old for its level, or whose hello names an outdated
-//! release. A group that is *restored* from a backup gets a new initial configuration, so the hosts of the old group
-//! are foreigners to it. Without fixed voters, it gets a new *origin* instead, which takes the place of the initial
+//! release. A group that is restored from a backup gets a new initial configuration, so the hosts of the old group are
+//! foreigners to it. Without fixed voters, it gets a new origin instead, which takes the place of the initial
 //! configuration here, and makes its members strict.
 //!
 //! The gate also owns the parts whose messages pass while a peer is blocked. The child module `obstacles` decides what
-//! this member does if it is the one that cannot get in. See `docs/decisions/021-initial_config-and-votes.md` and
+//! this member does if it is the one that cannot get in. See `docs/decisions/021-initial-configuration.md` and
 //! `024-levels.md`.
 
 mod obstacles;
@@ -296,8 +296,8 @@ impl Gate {
         // Links are closed only with the next round, so that the peer first gets this member's bootstrap state and
         // learns why.
         let must_close_links = is_round_due && self.has_links_to_close;
-        // Only a strict member denies links. A duty replaces the driver's whole set of refused peers, so one is also
-        // due when a refusal has expired.
+        // Only a strict member denies links. The action replaces the driver's whole set of refused peers, so one is
+        // also due when a refusal has expired.
         if self.bootstrap.is_strict() && (has_any_expired || must_close_links) {
             self.has_links_to_close = false;
             self.actions.push_back(DriverAction::Refuse(self.refused_until.keys().copied().collect()));

@@ -1,17 +1,15 @@
 //! The methods of [`Group`] that concern the members' [fitness](crate::fitness): how well each could lead.
 //!
-//! The *driver*, which does the I/O, reports on the disk and on the application's state machine here. From that, and
-//! from its links and its lag, each member judges itself broken, slow, unproven or fit (`layers/checkup.rs`), and
-//! reports any trouble to the others.
+//! The driver reports on the disk and on the application's state machine here. From that, and from its links and its
+//! lag, each member judges itself broken, slow, unproven or fit (`layers/checkup.rs`), and reports any trouble to the
+//! others.
 //!
-//! An *unproven* member has yet to show by measurements that it keeps up. The *voters* are the members whose quorum
-//! confirms the *history*, the replicated log. *Rank* is the order in which members are preferred as leader, and the
-//! *job* is the work that only the leader does.
+//! A member stays unproven until measurements show that it keeps up.
 //!
 //! This file draws two conclusions from the reports:
 //!
 //! - [`Group::should_yield_to`] says whether a slow leader should hand over. If a backup slows only host a's disk, b
-//!   should lead. If it slows every disk, a stays, because a handover would restart the job and gain nothing.
+//!   should lead. If it slows every disk, a stays, because a handover would restart the leader's job and gain nothing.
 //! - [`Group::bottlenecks`] names the disks, links and members that slow the group down, for `doctor` and the metrics.
 
 use std::cmp::Reverse;

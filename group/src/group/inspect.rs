@@ -1,21 +1,17 @@
-//! The methods of [`Group`] that show its state to tests and to the *driver*, the code that does its I/O. Nothing here
-//! changes anything.
+//! The methods of [`Group`] that show its state to tests and to the driver. Nothing here changes anything.
 //!
 //! When Ana asks who is here, who leads, or what was said yesterday, her member answers from its own state and asks
 //! nobody. So each answer is what this member knows, and a member that is cut off may know less than the others.
 //!
-//! - The *roster* is the leader's list of members and of *users*, who chat through a member's *gateway*, its port for
-//!   clients that are no members. It can list a member that is away at the moment. A *partner* is a member that is both
-//!   listed and reachable.
-//! - The *register* records which peers were removed, and who had each name last.
-//! - A *line* is a chat message. It waits in the *backlog* until a quorum of *voters*, the members that act as Paxos
-//!   acceptors, has *confirmed* (or *decided*) it, which gives it its *index* in the log. Only the latest part of the
-//!   log is in memory.
-//! - The *welcome* is the leader's answer to a newcomer, and brings the latest messages. The newcomer fetches the
-//!   earlier ones afterwards, so for a while its log has a *hole*.
-//! - A *history* is one line of descent of the log. Members that were apart can have different ones. When they meet,
-//!   the histories *merge*: one wins, and the other's chat messages are confirmed again in it.
-//! - A *proposal* is a question that is put to all members. Their *votes* on it are log entries, and not Paxos votes.
+//! - The leader's roster can list a member that is away at the moment. Only those that are both listed and reachable
+//!   count as partners.
+//! - A chat message waits in the backlog until a quorum has confirmed it, which gives it its index in the log. Only the
+//!   latest part of the log is in memory.
+//! - A newcomer gets the latest messages when the leader welcomes it, and fetches the earlier ones afterwards. So for a
+//!   while its log has a hole.
+//! - Members that were apart can have logs of different histories. When they meet, one wins, and the other's chat
+//!   messages are confirmed again in it.
+//! - The votes on a proposal, which is put to all members, are log entries, and not Paxos votes.
 //!
 //! Three things say that a member leads, from the weakest to the strongest. Two members can both [believe
 //! so](Group::believes_to_lead). A [fence](Group::fence) needs a quorum, and lets a database refuse an earlier leader.
@@ -285,16 +281,15 @@ impl Group {
         self.engine.layers.leasing.lease(self.history().log(), now)
     }
 
-    /// Returns the lease under which this member may issue guards, and the time from which [`lease`](Self::lease) has
-    /// it too. That is up to 50 ms away if the last leader has dropped all its guards. A *guard* is what the
-    /// application holds while it works under the lease.
+    /// Returns the lease under which this member may issue the guards that the application holds while it works, and
+    /// the time from which [`lease`](Self::lease) has it too. That is up to 50 ms away if the last leader has dropped
+    /// all its guards.
     pub fn lease_for_guards(&self, now: Instant) -> Option<(Lease, Instant)> {
         let leasing = &self.engine.layers.leasing;
         leasing.lease_for_guards(self.history().log(), now).zip(leasing.margin_ends())
     }
 
-    /// Returns the conditions of this peer and of the reachable ones. A *condition* is a member's own report of its
-    /// addresses and its network problems.
+    /// Returns what this peer and the reachable ones report of their own addresses and network problems.
     pub fn conditions(&self) -> &BTreeMap<PeerId, Condition> {
         &self.engine.layers.survey.conditions
     }

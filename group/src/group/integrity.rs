@@ -11,8 +11,8 @@
 //! happen when two parts of a group have each kept a log of their own, and one of those gives way to the other. No new
 //! host can fetch such a message, so the operator should know of it before retiring that member.
 //!
-//! An *observer* is a member that never votes, such as a laptop. The others report neither its damage nor its stranded
-//! messages, because the group does not depend on its disk. A *voter* is a member that counts towards a quorum.
+//! The others report neither the damage nor the stranded messages of an observer, such as a laptop. It never votes, so
+//! the group does not depend on its disk.
 
 use std::collections::BTreeSet;
 

@@ -1,7 +1,5 @@
 //! [`Now`], the present moment, which the driver passes in with each input.
 //!
-//! The *driver* is the code that does the I/O for a member's state machine, the group.
-//!
 //! The group reads no clock itself, so that a test or the simulator can decide the time, and the same inputs always
 //! lead to the same outputs. It needs two clocks. If Ana sets her laptop's clock back by an hour, no timeout may take
 //! an hour longer, but the time on her next message should be the one that she sees.

@@ -1,9 +1,8 @@
 //! Queues the outputs of all parts until the driver takes them.
 //!
-//! The group, which is the state machine of one member, does no I/O. It leaves that to its *driver*. When one of its
-//! parts wants to send Ben a message or show Ana an event, it puts an [`Output`] here, and the driver gets it from
-//! `Group::poll_output`. There is one queue for all parts, so the driver sees outputs in the order in which they were
-//! made.
+//! The group, which is the state machine of one member, does no I/O. When one of its parts wants to send Ben a message
+//! or show Ana an event, it puts an [`Output`] here, and the driver gets it from `Group::poll_output`. There is one
+//! queue for all parts, so the driver sees outputs in the order in which they were made.
 //!
 //! The outbox also keeps one promise for all parts: the application gets *events* only between its admission and the
 //! end of its membership. A part can therefore emit one without checking.

@@ -1,9 +1,9 @@
 //! [`Outgoing`], a message to other members as the driver sees it.
 //!
-//! The messages between members are private to this crate, but the *driver*, which does a member's I/O, has to send
-//! them. So `Output::Send` wraps each in this type, which shows only what a driver or a simulator needs: the bytes, the
-//! priority, and a few facts about the content. For example, a heartbeat must not wait behind a long queue of chat, and
-//! [`Outgoing::class`] tells the driver so.
+//! The messages between members are private to this crate, but the driver has to send them. So `Output::Send` wraps
+//! each in this type, which shows only what a driver or a simulator needs: the bytes, the priority, and a few facts
+//! about the content. For example, a heartbeat must not wait behind a long queue of chat, and [`Outgoing::class`] tells
+//! the driver so.
 
 use std::fmt;
 

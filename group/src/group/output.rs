@@ -1,18 +1,12 @@
 //! [`Output`], everything that a [`Group`](super::Group) asks its driver to do or tells it.
 //!
-//! The group is the state machine of one member. It leaves all I/O to its *driver*, and never waits. So a command
-//! returns at once, and its result comes later as an output. When Ana asks for the members, her driver calls
-//! `request_members` with a number of its choice, say 7. It then gets an [`Output::Send`] with the question to the
-//! leader, and once the answer is in, an [`Output::Members`] with the same 7. In every variant, a leading `u64` is such
-//! a number.
+//! The group is the state machine of one member. It leaves all I/O to its driver, and never waits. So a command returns
+//! at once, and its result comes later as an output. When Ana asks for the members, her driver calls `request_members`
+//! with a number of its choice, say 7. It then gets an [`Output::Send`] with the question to the leader, and once the
+//! answer is in, an [`Output::Members`] with the same 7. In every variant, a leading `u64` is such a number.
 //!
-//! Other outputs ask for work on the disk or in the application, and name the method that takes the result. A *user*
-//! chats through this member's *gateway* without being a member, and a *program* is the application that embeds the
-//! member.
-//!
-//! A message is *confirmed* once it has its place in the replicated log. A *session* is one lifetime of an author's
-//! process, within which its messages are numbered. A *proposal* is a question that is accepted only if all members
-//! consent.
+//! Other outputs ask for work on the disk or in the application, and name the method that takes the result. Some
+//! outputs concern users, who chat through this member's gateway without being members.
 
 use std::ops::Range;
 

@@ -1,7 +1,7 @@
 //! What a member knows about the peers that it reaches, and what they may be sent.
 //!
-//! Removals spread one member at a time. If Ana has removed Ben's laptop and host c has missed that, c would pass
-//! her later messages on to the laptop. So c gets none until it is *cleared*, by showing that it knows of the removal
+//! Removals spread one member at a time. If Ana has removed Ben's laptop and host c has missed that, c would pass her
+//! later messages on to the laptop. So c gets none until it is cleared, by showing that it knows of the removal
 //! (decision 18 in `docs/decisions`).
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -46,8 +46,8 @@ impl PeerView<'_> {
         self.group.engine.membership.is_cleared(peer, &self.group.engine.members)
     }
 
-    /// Returns the reachable members that are not known to be removed. They get *casts*, a program's broadcasts that
-    /// bypass the history. Nobody passes a cast on, so its receivers need not be [cleared](Self::is_cleared).
+    /// Returns the reachable members that are not known to be removed. They get a program's casts, which bypass the
+    /// history. Nobody passes a cast on, so its receivers need not be [cleared](Self::is_cleared).
     pub fn cast_receivers(self) -> impl Iterator<Item = PeerId> {
         let partners = self.group.engine.members.partners().iter().copied();
         partners.filter(|peer| !self.group.register().is_surely_barred(*peer))

@@ -1,11 +1,11 @@
 //! Keeps the peers that this one can reach, and a name for every peer that may have to be mentioned.
 //!
-//! A *peer* is any process that the network reports as reachable, whether or not it is in the *roster*, the leader's
-//! list of members. A *run*, or incarnation, is one lifetime of a peer's process.
+//! Any process that the network reports as reachable is kept here, whether or not the leader's roster lists it as a
+//! member.
 //!
-//! The replicated log knows its *voters*, the members that count towards a quorum, only by id. If carol's host dies,
-//! she soon drops off the roster, but she may remain a voter, and the operator should read "carol is missing" instead
-//! of an id. So names outlast both reachability and membership here.
+//! The replicated log knows its voters only by id. If carol's host dies, she soon drops off the roster, but she may
+//! remain a voter, and the operator should read "carol is missing" instead of an id. So names outlast both reachability
+//! and membership here.
 
 use std::collections::BTreeMap;
 use std::time::Instant;

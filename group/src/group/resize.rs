@@ -9,10 +9,6 @@
 //! changed at once, so any number is accepted that the group was founded with or has been asked for since. Any other
 //! keeps the member out. But host c may have been off during the change, and be restarted with `--voters 5`, which its
 //! own log has never heard of. So members announce their [`Counts`], and c waits a moment for a peer to *vouch* for 5.
-//!
-//! *Voters* are the members that count towards a quorum. A *note* is an entry that the leader itself adds to the log,
-//! and a *ballot* identifies one leader's term there. The group's *initial configuration* is the list of its founders,
-//! and is *sealed* once all of them have agreed to it.
 
 use std::time::{Duration, Instant};
 

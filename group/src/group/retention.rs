@@ -2,8 +2,7 @@
 //!
 //! The log grows for as long as the group lives, so a member keeps only its end in memory. That serves the usual case,
 //! in which Ben's laptop was closed for a while and lacks the last few entries. For older ones, a member with a disk
-//! reads them from there. A member without one can only send a *snapshot*, the state at some index without the entries
-//! before it, so it keeps far more.
+//! reads them from there. A member without one can only send a snapshot, so it keeps far more.
 
 use history::LogConfig;
 

@@ -1,9 +1,9 @@
 //! Moves periodic gossip onto the leader's heartbeats, for which every member wakes anyway.
 //!
 //! What an idle member costs depends mostly on how often it wakes (decision 29 in `docs/decisions`). Once a second it
-//! *gossips*: it compares its messages and its list of members with a peer's. Suppose that heartbeats come every 250
-//! ms, and b has just received one. If its gossip is due in 100 ms, b does it at once. If it is due in 200 ms, b puts
-//! it off until the next heartbeat. Either way, the gossip needs no wake-up of its own.
+//! gossips: it compares its messages and its list of members with a peer's. Suppose that heartbeats come every 250 ms,
+//! and b has just received one. If its gossip is due in 100 ms, b does it at once. If it is due in 200 ms, b puts it
+//! off until the next heartbeat. Either way, the gossip needs no wake-up of its own.
 
 use std::time::{Duration, Instant};
 

@@ -2,23 +2,20 @@
 //!
 //! Suppose that cron starts the nightly backup on a, b and c, each with the *key* `backup-2026-12-30`:
 //!
-//! 1. Each host puts a *claim* for that key into the log, with [`Group::claim_named`].
+//! 1. Each host puts a claim for that key into the log, with [`Group::claim_named`].
 //! 2. The first claim in the log wins. Every member reads the same log, so [`Group::run`] names the same winner
 //!    everywhere.
 //! 3. The winner records that it knows of its win ([`Group::begin_run`]), runs the job, and records the outcome
 //!    ([`Group::end_run`]). The claim alone does not show that the job began, because a claim that has timed out can
 //!    still be confirmed, ahead of its withdrawal.
 //!
-//! A claim holds only a hash of the key, so a *label* with its text follows. The form of a claim depends on the group's
-//! *level*, the version of its rules. From level 2 on, a claim carries the time on the voters' clocks, so that no
-//! single wrong clock can expire keys. From level 3 on, it also names the key's *family*, all keys that differ only in
-//! their digits.
+//! A claim holds only a hash of the key, so a *label* with its text follows. The form of a claim depends on the level
+//! of the group's rules. From level 2 on, a claim carries the time on the voters' clocks, so that no single wrong clock
+//! can expire keys. From level 3 on, it also names the key's family, all keys that differ only in their digits.
 //!
-//! A *run* is the one execution of the job for a key.
-//!
-//! This file only appends entries and reads the result. The rules are in `crate::service::once`. Only a group with
-//! *fixed voters*, a set number of members that count towards a quorum, can hold these entries. The results come from
-//! the *fold*, the state that the confirmed entries add up to.
+//! This file only appends entries and reads the result. The rules are in `crate::service::once`. Only a group with a
+//! fixed number of voters can hold these entries. The results come from the state that is folded from the confirmed
+//! entries.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -151,7 +148,7 @@ impl Group {
     }
 
     /// Appends the report that a job was due but did not run, for example for lack of a quorum. The report decides
-    /// nothing, so it travels as an *annotation*, an entry that the group only passes to the layers above it.
+    /// nothing, so it travels as an annotation, an entry that the group only passes to the layers above it.
     ///
     /// # Errors
     ///
@@ -177,7 +174,7 @@ impl Group {
     }
 
     /// Returns the run of a key, unless that is [old](Self::old_run). It counts as lost while the process that is to
-    /// report its end is not on the *roster*, the leader's list of members.
+    /// report its end is not in the roster.
     pub fn run(&self, key: RunKey) -> Option<Run> {
         self.recorded_run(key).map(|recorded| recorded.run)
     }

@@ -1,20 +1,19 @@
 //! The methods of [`Group`] for a [service](crate::service), beginning with the founding of a group with fixed voters.
 //!
 //! A chat goes on with whoever is there. A service, such as a job that must run on one host only, would rather stop
-//! than exist twice. So its group has a fixed number of *voters*, the members that count towards a quorum, and is
-//! identified by its *initial configuration*, the ids of its founders. Suppose that a, b and c start with empty disks,
-//! `--voters 3` and each other's addresses:
+//! than exist twice. So its group has a fixed number of voters, and is identified by its initial configuration, the ids
+//! of its founders. Suppose that a, b and c start with empty disks, `--voters 3` and each other's addresses:
 //!
 //! 1. Each driver reports whom those addresses lead to, with [`Group::handle_listed`].
 //! 2. [`Group::poll_driver_action`] asks the driver to store the initial configuration, and [`Group::handle_stored`]
-//!    reports that it has. A *duty* is an output that only the driver of a service has to serve.
-//! 3. Once all three have voted themselves in this way, the initial configuration is *sealed*, and the group begins.
-//!    Until then, [`Group::obstacle`] says what a member is waiting for.
+//!    reports that it has. Only the driver of a service has to serve such actions.
+//! 3. Once all three have cast their bootstrap votes in this way, the initial configuration is sealed, and the group
+//!    begins. Until then, [`Group::obstacle`] says what a member is waiting for.
 //!
-//! A member's *driver* is the code that does its I/O. A *vote* is the stored initial configuration, and binds its
-//! member for good. So the same addresses cannot seal a second initial configuration while one of them keeps its disk.
+//! A stored bootstrap vote binds its member for good. So the same addresses cannot seal a second initial configuration
+//! while one of them keeps its disk.
 //!
-//! The part called the *gate* makes these decisions (decision 21 in `docs/decisions`). The submodules have the other
+//! The part called the gate makes these decisions (decision 21 in `docs/decisions`). The submodules have the other
 //! methods for services: [`lease`] for the leader's permission to work, [`state`] for replicated state, [`levels`] for
 //! upgrades, and [`voter_count`] for changing the number of voters.
 
@@ -54,7 +53,7 @@ impl Group {
         self.engine.layers.seats.listing = listing;
     }
 
-    /// Returns the next duty. Poll it after the last output.
+    /// Returns the next action for the driver. Poll it after the last output.
     pub fn poll_driver_action(&mut self) -> Option<DriverAction> {
         let Engine { gate, layers, .. } = &mut self.engine;
         if let Some(action) = gate.poll_driver_action() {
@@ -76,8 +75,8 @@ impl Group {
         engine.apply_fixed_voters();
         if engine.gate.group().is_some() {
             // The wait for the other founders does not count against the time to join, which starts again. A founder
-            // without an address to join through has nobody to ask, and so begins to lead. A *history* identifies a
-            // log's history, and a blank log has none.
+            // without an address to join through has nobody to ask, and so begins to lead. A blank log has no history
+            // id.
             let has_history = engine.cx.timeline.history().log().history_id().is_some();
             let founds = engine.membership.begin_anew(has_history, now.instant);
             if founds {
@@ -87,7 +86,7 @@ impl Group {
         engine.settle();
     }
 
-    /// Returns the sealed initial configuration (the initial configuration), if the group has fixed voters.
+    /// Returns the sealed initial configuration, if the group has fixed voters.
     pub fn initial_config(&self) -> Option<&InitialConfig> {
         self.engine.gate.initial_config()
     }

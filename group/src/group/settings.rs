@@ -1,8 +1,6 @@
 //! What a driver passes in to create a [`Group`](super::Group): who the peer is, whom it joins, and what its disk has
 //! kept.
 //!
-//! The *driver* is the code that does a member's I/O.
-//!
 //! Ana starts with no `seeds`, and so founds a group. Ben starts with her address in `seeds`, and joins it. When either
 //! restarts with a data directory, the driver reads [`Restored`] from it, and the member goes on from there. The group
 //! itself opens no file and draws no random number, which is why all of this comes from outside.
@@ -51,7 +49,7 @@ pub struct Settings {
 pub struct Restored {
     /// The log, from its last snapshot on.
     pub log: Durable<PeerId>,
-    /// The messages that were still waiting to be confirmed, that is, to get their place in the log.
+    /// The messages that were still waiting to be confirmed.
     pub pool: Vec<LogRecord>,
     /// The last confirmed messages, each with its index in the log.
     pub recent: Vec<(Index, LogRecord)>,

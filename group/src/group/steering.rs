@@ -1,18 +1,16 @@
 //! The methods of [`Group`] by which a higher layer steers who leads, and what it needs to know for that.
 //!
-//! The election goes by *rank* alone, which is a member's priority and then its order of joining. It knows nothing
-//! about the *work*, such as a job that only the leader runs. Suppose that host a has the highest rank, but its job
-//! keeps failing, while b could run it. The `member` crate knows that. It lowers a's [`Willingness`] to lead and
-//! withholds its *lease*, the permission to work, with [`Group::steer`]. Then it passes the lead to b with
-//! [`Group::hand_over`]. Such a *handover* first waits for a's work to stop.
+//! The election goes by rank alone, which is a member's priority and then its order of joining. It knows nothing about
+//! the *work*, such as a job that only the leader runs. Suppose that host a has the highest rank, but its job keeps
+//! failing, while b could run it. The `member` crate knows that. It lowers a's [`Willingness`] to lead and withholds
+//! its lease with [`Group::steer`]. Then it passes the lead to b with [`Group::hand_over`]. Such a handover first waits
+//! for a's work to stop.
 //!
 //! The other methods answer questions: why a member does not lead ([`Group::delay_of`]), and whether an operator who
 //! restarts the hosts one by one may go on to the next ([`Group::readiness`]).
 //!
-//! A group with *fixed voters* was founded with `--voters`. Only such a group has an *initial configuration*, the list
-//! of its founders. Each voter, a member that counts towards a quorum, has a *seat* there, and a *spare* is a member
-//! with a disk that can take the seat of a lost one. An *observer* keeps the log but never takes a seat. A *state
-//! machine* is the state that the application builds from the log.
+//! Only a group that was founded with `--voters` has an initial configuration, and a set number of seats for voters. A
+//! spare member with a disk can take the seat of a lost voter, whereas an observer never does.
 
 use std::time::{Duration, Instant};
 
@@ -80,7 +78,7 @@ impl Group {
 
     /// Returns true if this member is leaving, or if a handover has begun and the leader's work has stopped.
     pub fn is_handing_over(&self) -> bool {
-        // The application holds a *guard* of the lease for as long as it works.
+        // The application holds a guard of the lease for as long as it works.
         (self.is_releasing() && !self.engine.layers.leasing.is_guarded()) || self.is_leaving()
     }
 

@@ -1,9 +1,9 @@
 //! Checks and begins a *takeover*: a person's decision that the group goes on without its missing voters.
 //!
-//! Suppose that a, b and c are the *voters*, the members that count towards a quorum, and the hosts a and b are
-//! destroyed. Then c has no quorum, and confirms nothing. It cannot tell this from a partition, behind which a and b
-//! might still be working, so Ana has to declare them dead. The log then begins a new *history*, a branch of itself,
-//! with the reachable members, and whatever only a and b had is lost.
+//! Suppose that a, b and c are the voters, and the hosts a and b are destroyed. Then c has no quorum, and confirms
+//! nothing. It cannot tell this from a partition, behind which a and b might still be working, so Ana has to declare
+//! them dead. The log then begins a new history, a branch of itself, with the reachable members, and whatever only a
+//! and b had is lost.
 
 use history::TakeoverRefusal;
 

@@ -1,16 +1,16 @@
 //! This member's part in raising the [level](crate::service::Level) of a group with fixed voters.
 //!
-//! The *level* is the version of the rules by which members read the log. Members that read one log by different rules
-//! would disagree, for example about who may run a job. So a group that has reached a level shuts out programs that do
-//! not understand it. Every log begins at level 1, and a group rises to level 3 by itself. A new group rises at once to
-//! the highest level that all its founders understand. For an existing one, an operator asks for that.
+//! Members that read one log by different versions, or levels, of the rules would disagree, for example about who may
+//! run a job. So a group that has reached a level shuts out programs that do not understand it. Every log begins at
+//! level 1, and a group rises to level 3 by itself. A new group rises at once to the highest level that all its
+//! founders understand. For an existing one, an operator asks for that.
 //!
-//! This is about a group with *fixed voters*. Any other only uses the bounds and reports: see `engine/rising.rs`. Suppose
+//! This is about a group with fixed voters. Any other only uses the bounds and reports: see `engine/rising.rs`. Suppose
 //! that host b is started while a leads at level 1:
 //!
-//! 1. b *binds* itself to level 3. From then on, it refuses peers that do not understand that level.
+//! 1. b binds itself to level 3. From then on, it refuses peers that do not understand that level.
 //! 2. b reports its [`Levels`] to all peers: the highest that it understands, and the one to which it is bound.
-//! 3. a sees the report, and appends a *note* to the log, which raises the level once it is confirmed.
+//! 3. a sees the report, and appends a note to the log, which raises the level once it is confirmed.
 //! 4. Each member that stores the note is bound too, even before it is confirmed.
 //!
 //! If a dies on the way, the next leader that meets a bound member appends the note, so an upgrade always completes.

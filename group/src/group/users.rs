@@ -1,9 +1,9 @@
 //! Keeps the leader's roster in step with the users of this member's gateway.
 //!
-//! A *user* chats through a member without being one, for example at its *gateway*, a TCP port for simple clients. That
-//! member is the user's *home*. A user has no part in elections, connections between members or votes. Users are still
-//! listed in the *roster*, the leader's list of who is in the group, so that their names are unique and private
-//! messages can find them (decision 9 in `docs/decisions`).
+//! A user chats through a member without being one, for example at its gateway, a TCP port for simple clients. That
+//! member is the user's home. A user has no part in elections, connections between members or votes. Users are still
+//! listed in the leader's roster, so that their names are unique and private messages can find them (decision 9 in
+//! `docs/decisions`).
 //!
 //! Suppose that Ana connects to the gateway of b, while a leads:
 //!
@@ -15,8 +15,8 @@
 //! The roster can also lose an edit, because a leader died before publishing it, or because two groups met. So after
 //! each change, b compares the roster with its users, and makes a new claim wherever the two differ.
 //!
-//! A *newcomer* is a user that waits for its first admission. In its claim, `Join::member` is false. That flag says
-//! only whether the user was admitted before, and does not make the user a member of the group.
+//! A newcomer is a user that waits for its first admission. In its claim, `Join::member` is false. That flag says only
+//! whether the user was admitted before, and does not make the user a member of the group.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};

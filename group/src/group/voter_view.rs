@@ -1,15 +1,13 @@
 //! What a member knows about the voters of its group, and above all about the missing ones.
 //!
-//! The *voters* are the members that count towards confirming an entry, and a *quorum* is enough of them to do so: more
-//! than half. Without fixed voters, exactly half will do if it includes the tie-breaking voter. The layers above the
-//! group use this view to tell a person who is missing, and to check a *takeover*, the command that gives up the
-//! missing votes and begins a new history. For example, if a and b of three voters are down, [`VoterView::awaited`]
-//! names both, and says that one of them is needed.
+//! A quorum is more than half of the voters. Without fixed voters, exactly half will do if it includes the tie-breaking
+//! voter. The layers above the group use this view to tell a person who is missing, and to check a takeover, which
+//! gives up the missing votes and begins a new history. For example, if a and b of three voters are down,
+//! [`VoterView::awaited`] names both, and says that one of them is needed.
 //!
-//! A group with *fixed voters* was founded with `--voters`, and so has an *initial configuration*, the list of its
-//! founders. The group has a set number of *seats*, one for each voter. An *observer* is a member that never takes one,
-//! such as a laptop, whose closing could otherwise stop the group. In this file, a *laptop* is a member that was
-//! started with `folkmoot open`.
+//! A group that was founded with `--voters` has an initial configuration, and a set number of seats for voters. An
+//! observer never takes one, because closing a laptop could otherwise stop the group. In this file, a *laptop* is a
+//! member that was started with `folkmoot open`.
 
 use std::collections::BTreeSet;
 use std::time::Instant;
@@ -65,8 +63,8 @@ impl VoterView<'_> {
     /// Returns the voters of a later history that a reachable peer has entered. A takeover here would overrule them.
     pub fn voters_ahead(self, peer: PeerId) -> Vec<AwaitedVoter> {
         let log = self.group.history().log();
-        // A history identifies a history, and each takeover begins a greater one. A peer's standing is the last status
-        // that it has reported of its log.
+        // Each takeover begins a history with a greater id. A peer's history is known from the last status that it has
+        // reported of its log.
         let later = log.log_status_of(peer).filter(|theirs| log.history_id() < theirs.lineage.history_id());
         let Some(config) = later.and_then(|theirs| theirs.config.as_ref()) else { return Vec::new() };
         config.voters.iter().map(|&id| self.describe(id, self.group.name_of(id))).collect()

@@ -2,17 +2,16 @@
 //!
 //! Paxos relies on a voter never forgetting what it has promised and accepted. A disk that was reverted, for example to
 //! a snapshot of its virtual machine, has forgotten, and yet looks whole. So each disk counts the commits that it has
-//! synced, and the voters report their counts to the other members, which act as *witnesses*. A *run* is one
-//! lifetime of a member's process, and a [`Testimony`] is the message that carries the counts.
+//! synced, and the voters report their counts to the other members, which act as witnesses. A [`Testimony`] carries
+//! each count, together with the run of the process that has reached it.
 //!
-//! The *voters* are the members that act as Paxos acceptors. A *commit* here is a transaction on the disk, and not the
-//! confirmation of a log entry. The *driver* is the code around this module that does the I/O.
+//! A *commit* here is a transaction on the disk, and not the confirmation of a log entry.
 //!
 //! 1. Voter c reports that it has synced 900 commits in its run 7, and a stores that.
 //! 2. Somebody reverts c's disk to a copy that was made at 600, and c starts run 8.
 //! 3. When they meet, a tells c what it has witnessed: 900 in run 7.
-//! 4. On c's disk, run 7 ended at 600. So c is *in doubt*: it neither promises nor votes until it has stored the log of
-//!    a new ballot. Had run 7 ended at 900 or more, c would have said so, and a would have dropped the old count.
+//! 4. On c's disk, run 7 ended at 600. So c is in doubt: it neither promises nor votes until it has stored the log of a
+//!    new ballot. Had run 7 ended at 900 or more, c would have said so, and a would have dropped the old count.
 //!
 //! "Forgetting" in `docs/internals/history.md` describes the recovery. [`crate::service::witness`] has the stored
 //! types.
@@ -174,7 +173,7 @@ impl Witness {
         }
     }
 
-    /// Returns the duty to store the record, if it has changed.
+    /// Returns the action that stores the record, if it has changed.
     pub(super) fn poll_driver_action(&mut self) -> Option<DriverAction> {
         // Only a change of the doubt gets a sync of its own. If storing a peer's count were a synced commit, it would
         // raise this member's count, which the peer would store in turn, and an idle group would never stop writing.

@@ -1,9 +1,9 @@
-//! Decides when a leader holds the *lease*, its permission to work, so that no two members ever hold it at once.
+//! Decides when a leader holds the lease, under which alone it may work, so that no two members ever hold it at once.
 //!
 //! Suppose that host a leads and runs a job, and is then cut off. Hosts b and c elect b, but cannot tell a to stop. So
 //! a may work only while a majority keeps renewing its lease, and b waits until that lease must have run out:
 //!
-//! 1. Before a takes the lease, it appends a *note* with the lease's length to the Paxos log, and waits until that is
+//! 1. Before a takes the lease, it appends a note with the lease's length to the Paxos log, and waits until that is
 //!    decided. Every later leader of this history inherits the note.
 //! 2. Host a sends numbered heartbeats, the *rounds*. A voter *grants* a round only if a's ballot is still the greatest
 //!    that it has promised. A round that a majority grants renews the lease, counted from the time of its sending.
@@ -12,11 +12,10 @@
 //! 4. Host b therefore waits for the noted length, counted from its establishment, plus [`DRIFT`] and [`MARGIN`].
 //!
 //! The hosts never compare their clocks. The argument needs only that these run at nearly the same rate. The ballot is
-//! also the lease's *fencing token*, by which a database can refuse a late write from an earlier holder.
+//! also the lease's fencing token, by which a database can refuse a late write from an earlier holder.
 //!
-//! The *voters* are the members whose majority decides entries. A group has *fixed voters* if it was founded with a set
-//! number of them. A *history* is one replicated log. The group's *founder* begins the first, and each *takeover*, a
-//! person's decision to go on without lost voters, begins another.
+//! The group's founder begins the log's first history. Each takeover, in which a person decides to go on without lost
+//! voters, begins another. Some rules differ if the group was founded with a fixed number of voters.
 //!
 //! # Guards
 //!
@@ -26,7 +25,7 @@
 //!
 //! # Releases
 //!
-//! In an orderly handover, a spares b the wait by a *release*, which is a note of length zero. That is safe because
+//! In an orderly handover, a spares b the wait by a release, which is a note of length zero. That is safe because
 //! [`Leasing::review`] keeps four rules:
 //!
 //! - Host a stops holding the lease before it appends the release.

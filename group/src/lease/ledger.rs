@@ -1,8 +1,8 @@
 //! The questions that the leader's lease asks of the Paxos log.
 //!
-//! The lease (`leasing.rs`) is the leader's permission to work. Its safety rests on the log: for example, host b renews
-//! a's lease only if it has not promised a greater ballot to c. The lease asks through this trait so that the model
-//! checker in `model.rs` can run the production code on a tiny abstract log, whose states it can explore completely.
+//! The safety of the lease (`leasing.rs`) rests on the log: for example, host b renews a's lease only if it has not
+//! promised a greater ballot to c. The lease asks through this trait so that the model checker in `model.rs` can run
+//! the production code on a tiny abstract log, whose states it can explore completely.
 
 use history::{Ballot, HistoryId, Log};
 use overlay::PeerId;
@@ -18,8 +18,8 @@ pub(crate) trait Ledger {
     fn decided(&self) -> u64;
     /// Returns the number of accepted entries, decided or not.
     fn accepted_len(&self) -> u64;
-    /// Returns the id of the *history*, the one replicated log, that the decided entries belong to. A *takeover*, which
-    /// is a person's decision to go on without lost voters, begins another history.
+    /// Returns the id of the history that the decided entries belong to. It changes when a person has the group go on
+    /// without lost voters.
     fn history_id(&self) -> Option<HistoryId<PeerId>>;
     /// Returns true if those who `agree` are a majority of each set of voters that may be in force. No other leader can
     /// then be established without one of them.

@@ -1,10 +1,9 @@
 //! A model checker for the leader's lease, which shows that two jobs never run at once.
 //!
-//! A leader may run its job only while it holds a *lease*, which a majority renews by granting its numbered heartbeats,
-//! the *rounds*. It first writes the lease's length into the log as a *note*, so that a successor knows how long to
-//! wait. A *release* is a note which says that no wait is needed, and a *clean* one adds that the job has really
-//! stopped. A *guard* is what the application holds while its job runs. The job's *fencing token* is the leader's
-//! ballot.
+//! A leader may run its job only while it holds a lease, which a majority renews by granting its numbered heartbeats,
+//! the rounds. It first writes the lease's length into the log as a note, so that a successor knows how long to wait. A
+//! release is a note which says that no wait is needed, and a *clean* one adds that the job has really stopped. The
+//! application holds a guard while its job runs. The job's fencing token is the leader's ballot.
 //!
 //! Mistakes here show only in rare orders of events. For example, host b grants a's round, then elects itself with c's
 //! help, and only then does its grant reach a. So this model tries every order of the [`Step`]s within a small

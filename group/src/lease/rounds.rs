@@ -1,9 +1,8 @@
 //! Counts the answers to a leader's heartbeats, and works out how long its lease lasts.
 //!
-//! The lease is the leader's permission to work, which a majority of the voters must keep renewing (`leasing.rs` has
-//! the whole argument). The leader numbers its heartbeats, and each is called a *round*. A voter *grants* a round by
-//! answering it, which says that it has not yet promised to follow another leader. A round is *carried* once a majority
-//! has granted it.
+//! A majority of the voters must keep renewing the lease (`leasing.rs` has the whole argument). The leader numbers its
+//! heartbeats, and each is called a *round*. A voter *grants* a round by answering it, which says that it has not yet
+//! promised to follow another leader. A round is *carried* once a majority has granted it.
 //!
 //! Suppose that the lease is 5 s long, and that host a, one of three voters, sends round 7 at 12:00:00. If b's answer
 //! arrives at 12:00:02, the round is carried, and the lease lasts until 12:00:05. It counts from the sending, because b

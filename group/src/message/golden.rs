@@ -1,4 +1,8 @@
 //! An example of every message between members, with its bytes.
+//!
+//! A group is upgraded one member at a time, so each release must read what the one before it sends. Bincode writes no
+//! names, so a reordered field or variant would still compile, and would change the meaning of the bytes. These
+//! examples make a test fail instead.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -323,7 +327,7 @@ fn entries() -> Vec<Arc<LogEntry<PeerId>>> {
 }
 
 fn entries_hex() -> String {
-    // The line is a batch of its own, and each other entry a piece.
+    // The record is a batch of its own, and each other entry a piece.
     let line = format!("00000000{}{}01{}0000000001{}000000024869", said_hex(), number(6), numbers(&[2, 0]), number(6));
     let others = [
         format!("00000001{}", config_hex()),
@@ -333,7 +337,7 @@ fn entries_hex() -> String {
     format!("{}{line}{}", number(4), others.map(|other| format!("00000001{other}")).concat())
 }
 
-/// Returns a message of the log that names a line of 4,092 times `x`.
+/// Returns a message of the log that names a record of 4,092 times `x`.
 fn compact() -> (Message, String) {
     let body = Bytes::from(vec![b'x'; 4092]);
     let record = LogRecord { id: said(), lamport: 6, after: None, heads: vec![], body, author: None };

@@ -1,4 +1,13 @@
-//! One member and its users, as another peer sees them (pure).
+//! Decides when the application is told that one member, or a user who chats through it, has joined or left (pure).
+//!
+//! Two sources say whether a member is here: the leader's roster, and this peer's own link to it. They change at
+//! different moments. Suppose that the leader admits host c. The roster lists c before its link to this peer is up, and
+//! that must not look like a failure. When two groups meet, c may in turn be reachable while the roster lacks it for a
+//! moment. So a [`Sight`] gives each such disagreement a deadline, and c counts as gone only if that passes. If an
+//! established link is lost, c is gone at once, unless this process has just been paused itself.
+//!
+//! [`Member::look`] updates the sight. [`Member::compare`] then compares the users that the application was shown with
+//! those that it should see, and collects the differences as events in [`News`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};

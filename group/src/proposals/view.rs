@@ -1,4 +1,8 @@
 //! A proposal as the application sees it.
+//!
+//! A proposal needs the consent of all members, and the parent module computes its state from the log. This module
+//! turns that state into a [`Proposal`] that a front end can show: if Ana has proposed something and only Ben has
+//! agreed, it is open, with their names in `consents` and Cy's in `waiting`.
 
 use history::MessageId;
 use overlay::PeerId;

@@ -1,17 +1,14 @@
 //! Founds a group with fixed voters, such that one list of addresses never founds two groups.
 //!
-//! The *voters* are the members that confirm the entries of the group's log, its *history*. They are *fixed* if their
-//! number was given with `--voters`. The first ones are the *founders*.
+//! Suppose that hosts a, b and c run a service with `--voters 3`, and that a restarts with an empty disk while it is
+//! cut off. It cannot tell that its group exists. If it founded another, two leaders would hold the same lock. So
+//! founding needs all three:
 //!
-//! Suppose that hosts a, b and c run a service, and that a restarts with an empty disk while it is cut off. It cannot
-//! tell that its group exists. If it founded another, two leaders would hold the same lock. So founding needs all
-//! three:
-//!
-//! 1. Each starts *blank*, without a history, and with *seeds*: the addresses of all founders, given with `--leader`.
-//!    Members tell each other their [`BootstrapState`], which says what they are bound to.
-//! 2. Once its seeds lead to exactly three peers, none of them bound to another set, a member *votes* itself to these
-//!    by storing a [`InitialConfig`] with their ids. It tells the others only once that is on disk, and never votes
-//!    again.
+//! 1. Each starts *blank*, without a log, and with the addresses of all founders as its seeds (`--leader`). Members
+//!    tell each other their [`BootstrapState`], which says what they are bound to.
+//! 2. Once its seeds lead to exactly three peers, none of them bound to another set, a member casts its *bootstrap
+//!    vote* for these by storing an [`InitialConfig`] with their ids. It tells the others only once that is on disk,
+//!    and never votes again.
 //! 3. A member that hears the same vote from all founders *seals* the initial configuration, and stores that. The group
 //!    now exists.
 //!
@@ -20,14 +17,14 @@
 //! do: two emptied hosts would found a second group beside the third. The price is that a disk lost during the founding
 //! needs an operator's help.
 //!
-//! A sole founder has nobody to remember its bootstrap vote. So it first *listens* for the *spares* of an earlier
-//! group, the members without a vote, which keep dialling its address.
+//! A sole founder has nobody to remember its bootstrap vote. So it first *listens* for the members of an earlier group
+//! that were no voters, which keep dialling its address.
 //!
 //! A blank member that meets a peer with a sealed initial configuration adopts that instead. It is said to be *offered*
 //! the initial configuration. It adopts the [`Origin`] of a restored group without fixed voters in the same way.
 //!
 //! `diagnosis` explains a founding that is stuck, and `model.rs` checks the protocol exhaustively. The decision is
-//! recorded in `docs/decisions/021-initial_config-and-votes.md`.
+//! recorded in `docs/decisions/021-initial-configuration.md`.
 
 mod diagnosis;
 #[cfg(test)]
@@ -431,8 +428,8 @@ impl Bootstrap {
         Some(InitialConfig { founders: self.founders_to_vote()?, is_sealed: false })
     }
 
-    /// Returns the founders to which this member could vote itself: the peers at its own seeds, or else those of a
-    /// peer's vote.
+    /// Returns the founders for which this member could vote: the peers at its own seeds, or else those of a peer's
+    /// vote.
     fn founders_to_vote(&self) -> Option<Vec<PeerId>> {
         // Only a blank member votes, so nobody votes twice. The whole protocol rests on that.
         let BootstrapState::Blank(voters) = self.bootstrap_state else { return None };

@@ -1,10 +1,10 @@
 //! Chooses the group that a new member joins, when more than one answers.
 //!
-//! A group with a fixed number of voters is identified by its *initial configuration*, the ids of its founders. A
-//! member that has no log yet joins by adopting one, for good. Suppose that hosts a and b are lost, and that Ana
-//! restores their backup on new hosts, which founds a group with a new initial configuration. Host c of the original
-//! group is still running, and dials whoever takes over a's address. A new member there hears from both groups, and
-//! must not be captured by c, which will never have a quorum again.
+//! A group with a fixed number of voters is identified by its initial configuration, the ids of its founders. A member
+//! that has no log yet joins by adopting one, for good. Suppose that hosts a and b are lost, and that Ana restores
+//! their backup on new hosts, which founds a group with a new initial configuration. Host c of the original group is
+//! still running, and dials whoever takes over a's address. A new member there hears from both groups, and must not be
+//! captured by c, which will never have a quorum again.
 
 use overlay::PeerId;
 

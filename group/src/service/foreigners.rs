@@ -1,11 +1,11 @@
 //! Remembers the members of other groups that this member has met lately, so that it can name them to its operator.
 //!
-//! A group with a fixed number of voters is identified by its *initial configuration*, the ids of its founders. It
-//! refuses each *foreigner*, a peer that shows another. Suppose that Ana has restored a backup on new hosts, which
-//! founds a new group, and that the old hosts b and c come back. They are kept out, but Ana has to learn that they
-//! exist. Above all, two of three are a quorum, so they may be running the same job as the restored group. This module
-//! only keeps the list, and `group/gate.rs` does the refusing. Among groups without fixed voters, the *origin* stands
-//! for the initial configuration.
+//! A group with a fixed number of voters is identified by its initial configuration, the ids of its founders. It
+//! refuses each foreigner, a peer that shows another. Suppose that Ana has restored a backup on new hosts, which founds
+//! a new group, and that the old hosts b and c come back. They are kept out, but Ana has to learn that they exist.
+//! Above all, two of three are a quorum, so they may be running the same job as the restored group. This module only
+//! keeps the list, and `group/gate.rs` does the refusing. Among groups without fixed voters, the origin stands for the
+//! initial configuration.
 
 use std::collections::BTreeMap;
 use std::fmt;

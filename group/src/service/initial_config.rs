@@ -1,15 +1,14 @@
-//! The identity of a group with *fixed voters*, in which a set number of members confirm the entries of the log.
+//! The identity of a group with a fixed number of voters.
 //!
 //! Two such groups must never mix, even if they share their addresses and the secret that lets members in. So each is
 //! identified by its *initial configuration*, the ids of its founders, and members deal only with peers that show the
-//! same one. A founder first stores the initial configuration as a promise. It is *sealed* once all founders have done
-//! so (`bootstrap.rs` has that protocol).
+//! same one. A founder first stores the initial configuration as its bootstrap vote. It is *sealed* once all founders
+//! have done so (`bootstrap.rs` has that protocol).
 //!
-//! Suppose that Ana restores a backup of hosts a, b and c on three spare machines, as a drill. If the copy kept the
-//! initial configuration, it would pass for the original, and could replace the history in production. So a restore
-//! derives a new initial configuration from the backup. That initial configuration also shows where it comes from
-//! ([`Relation`]), so that a new member can prefer a restored group to the remains of its original, and an operator can
-//! be told which group is which.
+//! Suppose that Ana restores a backup of hosts a, b and c on three spare machines, as a drill. If the copy kept that
+//! identity, it would pass for the original, and could replace the history in production. So a restore derives a new
+//! initial configuration from the backup. The new one also shows where it comes from ([`Relation`]), so that a new
+//! member can prefer a restored group to the remains of its original, and an operator can be told which group is which.
 
 use std::fmt;
 use std::str::FromStr;
@@ -149,7 +148,7 @@ impl InitialConfig {
         self.ancestors().is_some_and(|known| [known.root, known.parent].contains(&other.fingerprint()))
     }
 
-    /// Returns the fingerprint of the group with which this line of restores began, which may be this one.
+    /// Returns the fingerprint of the group with which this chain of restores began, which may be this one.
     fn root(&self) -> Fingerprint {
         self.ancestors().map_or_else(|| self.fingerprint(), |known| known.root)
     }
@@ -202,7 +201,7 @@ type Fingerprint = [u8; 3];
 
 /// The groups that a restored one comes from.
 struct Ancestors {
-    /// The first of its line, which no restore founded.
+    /// The first of its chain, which no restore founded.
     root: Fingerprint,
     /// The one whose backup it was restored from.
     parent: Fingerprint,

@@ -5,11 +5,10 @@
 //! disagree about a key, and the job could run twice. So a running group takes up new rules only once an operator
 //! raises its level, much like etcd's cluster version, and older programs are shut out from then on.
 //!
-//! The *voters* are the members that confirm, or *decide*, the entries of the log. They are *fixed* in a group that was
-//! founded with `--voters`. Other groups go straight from level 1 to level 4, and without a note: see
+//! Groups that were not founded with `--voters` go straight from level 1 to level 4, and without a note: see
 //! `auto_upgrade`.
 //!
-//! With fixed voters, the level is raised by a *note*, a log entry that the leader appends, so all members switch at the
+//! With fixed voters, the level is raised by a note, a log entry that the leader appends, so all members switch at the
 //! same index. A member is *bound* to the level from the moment that it asks for that note or stores it, and refuses
 //! older peers from then on. It cannot wait until the note is decided, because that may happen without its knowledge.
 //! Every leader that meets a bound member appends the note if its log lacks it, so an upgrade that has begun always

@@ -1,9 +1,9 @@
 //! Records the runs that a disk has been through, so that an old copy of the disk is noticed however often it restarts.
 //!
-//! A *run* is one process of a member, numbered by an [`Incarnation`]. A *voter*, which is a Paxos acceptor, reports
-//! its run and its disk's count of synced transactions, or *commits*, to its peers, the [witnesses](super::witness).
-//! They remind it after a restart, and if its disk lacks those commits, it may have forgotten votes and must not vote
-//! until it has recovered by storing a leader's log.
+//! Each run of a member's process is numbered by an [`Incarnation`]. A Paxos voter reports its run and its disk's count
+//! of synced transactions, or *commits*, to its peers, the [witnesses](super::witness). They remind it after a restart,
+//! and if its disk lacks those commits, it may have forgotten votes and must not vote until it has recovered by storing
+//! a leader's log.
 //!
 //! Suppose that b has witnessed "run 7, 500 commits" of host a, and that a is rolled back to a copy with 490. The copy
 //! goes on counting, so a few restarts take it past 500, and its present count proves nothing. But restarts do not

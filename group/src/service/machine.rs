@@ -1,9 +1,8 @@
 //! Names the kind of state machine that a group runs on its log.
 //!
-//! A *state machine* is state that every member builds by applying the same entries. It is either a program's own, or
-//! the built-in *keyspace*, the key-value store behind `--locks`. A group has only one, so its members must agree on
-//! which. Once all *voters*, the members that confirm entries, run the same kind, the leader appends a *note*, a log
-//! entry that names it. The first such note holds for good.
+//! The replicated state machine is either a program's own, or the built-in *keyspace*, the key-value store behind
+//! `--locks`. A group has only one, so its members must agree on which. Once all voters run the same kind, the leader
+//! appends a note to the log that names it. The first such note holds for good.
 //!
 //! The note also says where the keyspace begins. Suppose that Ana turns on `--locks` in a group that is a year old, and
 //! whose hosts have deleted different amounts of old history. They cannot all replay the log from its start. But the

@@ -1,10 +1,9 @@
 //! What keeps a member out of a group with fixed voters, in words for its operator.
 //!
-//! In such a group, a set number of members, the *voters*, confirm the entries of the log, which is its *history*. The
-//! group would rather wait than exist twice. It is founded only once all its founders have stored the same *initial
-//! configuration*, the list of their ids, and it never mixes with a group that has another history. So if Ana starts
-//! hosts a and b but forgets c, nothing happens, and `folkmoot status` has to tell her why. Where waiting does not
-//! help, the text also says what to do. `bootstrap/diagnosis.rs` and `group/gate.rs` decide which obstacle applies.
+//! Such a group would rather wait than exist twice. It is founded only once all its founders have stored the same
+//! initial configuration, the list of their ids, and it never mixes with a group that has another history. So if Ana
+//! starts hosts a and b but forgets c, nothing happens, and `folkmoot status` has to tell her why. Where waiting does
+//! not help, the text also says what to do. `bootstrap/diagnosis.rs` and `group/gate.rs` decide which obstacle applies.
 //!
 //! Constants such as `VOTERS` stand for the names of settings, which differ between the program and the library.
 //! `LEADER` is the setting with the addresses to join through, which need not be those of the leader.

@@ -9,8 +9,7 @@
 //! that are written in the log, and can change only with the group's [`Level`], the version of its rules:
 //!
 //! - At level 1, keys age by the clocks of the claimants (`level1`).
-//! - From level 2 on, they age by the clocks of the *voters*, the members that confirm entries, so that one wrong
-//!   clock does no harm (`level2`).
+//! - From level 2 on, they age by the clocks of the voters, so that one wrong clock does no harm (`level2`).
 //! - At level 3, a frequent job cannot push out the keys of a rare one (`reserve`).
 //! - At level 4, a key stays for as long as there is room (`level4`).
 //!

@@ -7,9 +7,9 @@
 //!
 //! An index alone is not enough for this, for two reasons:
 //!
-//! - After a *takeover*, in which an operator lets a minority go on without the other voters, two histories can have
-//!   different entries at index 100. So a [`Position`] also has the *history*, which is the id of its history, and a
-//!   running hash of all entries so far. A log's *lineage* says which history it had at each index.
+//! - After an operator has let a minority take over without the other voters, two histories can have different entries
+//!   at index 100. So a [`Position`] also has the id of its history, and a running hash of all entries so far. A log's
+//!   lineage says which history it had at each index.
 //! - The log may hold a message twice, or ahead of an earlier one by the same author. So [`Progress`] also has the
 //!   deduplication table, which says which entries to skip.
 
@@ -134,8 +134,8 @@ impl Position {
         let Some(theirs) = log.lineage().at(self.index) else { return false };
         // A state may be ahead of its log, and have seen a takeover that the log has yet to confirm. Each takeover
         // raises the history's number, so the state's is then the greater. That excuses the difference only while the
-        // log has *accepted* the takeover, that is, holds it as an unconfirmed entry. If the log has dropped it, this
-        // member would go on serving an abandoned state.
+        // log holds the takeover as an unconfirmed entry. If the log has dropped it, this member would go on serving an
+        // abandoned state.
         let may_follow = log.decided() < self.index
             && theirs.number < mine.number
             && log.accepted_history().is_some_and(|accepted| mine.number <= accepted.number);
@@ -176,8 +176,8 @@ impl Progress {
     ///
     /// The writer fails.
     pub fn write(&self, to: &mut dyn Write) -> io::Result<()> {
-        // The table has a row for each *session*, one author's process, with the number of its next message. The floor
-        // is the greatest Lamport time among the sessions that the table has forgotten.
+        // The table has a row for each session, one author's process, with the number of its next message. The floor is
+        // the greatest Lamport time among the sessions that the table has forgotten.
         put(&(self.applied.floor(), self.applied.len() as u64), to)?;
         self.applied
             .rows()
@@ -223,7 +223,7 @@ impl Progress {
         for (index, entry) in (position.index + 1..).filter_map(Index::new).zip(excerpt.entries.iter()) {
             position.index = index.number();
             position.hash = final_hash.unwrap_or_else(|| position.hash.then(&entry));
-            // A line is a message from a member. Other entries, such as a change of the voters, are only hashed.
+            // A record comes from a member. Other entries, such as a change of the voters, are only hashed.
             if let Entry::Record(record) = &*entry
                 && !skipped.contains(&index.number())
             {

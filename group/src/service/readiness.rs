@@ -1,12 +1,11 @@
 //! The reasons why a rollout may not go on to the next host yet.
 //!
-//! Suppose that Ana restarts a, b and c one after another. They are the *voters*, the members that confirm the entries
-//! of the group's log. Two of them are a *quorum*, enough to do so. If she stops b as soon as a's process is up, while
-//! a is still catching up or cannot vote, the group stops. So her script waits until a is *ready*, and these are the
-//! answers that it gets until then.
+//! Suppose that Ana restarts the three voters a, b and c one after another. If she stops b as soon as a's process is
+//! up, while a is still catching up or cannot vote, the group stops. So her script waits until a is *ready*, and these
+//! are the answers that it gets until then.
 //!
-//! A new host that replaces a lost voter is ready only once it has that voter's *seat*, its place among the fixed
-//! number of voters. Otherwise the next replacement would cost the quorum.
+//! A new host that replaces a lost voter is ready only once it has that voter's seat among the fixed number of voters.
+//! Otherwise the next replacement would cost the quorum.
 
 use overlay::wording::LOCKS;
 use thiserror::Error;

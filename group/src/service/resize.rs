@@ -1,9 +1,8 @@
 //! Changes to the number of fixed voters, as the log records them.
 //!
-//! The *voters* are the members that confirm the entries of the log, which is the group's *history*. Their number is
-//! *fixed* if the group was founded with `--voters`. A group that outgrows its voters must keep its history, or the
-//! fencing tokens of its leaders would start again. So the change goes through the log. Suppose that Ana runs
-//! `folkmoot voters 5` in a group of three, which has two *spares*, members that could become voters:
+//! A group that outgrows the `--voters` of its founding must keep its log, or the fencing tokens of its leaders would
+//! start again. So the change goes through the log. Suppose that Ana runs `folkmoot voters 5` in a group of three,
+//! which has two spare members that could become voters:
 //!
 //! 1. Her member appends a [`Request`]. Every member applies it to its [`Resizes`], so it outlasts a change of leader.
 //! 2. Whoever leads proposes the five voters, in one step (`docs/decisions/027-resizing-in-one-step.md`).

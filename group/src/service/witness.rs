@@ -1,13 +1,13 @@
 //! Lets members witness each other's disks, so that a voter can learn that its own was replaced by an old copy.
 //!
-//! Paxos is safe only while its acceptors, the *voters*, remember their promises and votes. Suppose that host a's
-//! virtual machine is rolled back to yesterday's image. Its disk looks sound, but has forgotten a day of votes, and a
-//! cannot tell that by itself.
+//! Paxos is safe only while its voters remember their promises and votes. Suppose that host a's virtual machine is
+//! rolled back to yesterday's image. Its disk looks sound, but has forgotten a day of votes, and a cannot tell that by
+//! itself.
 //!
 //! So each voter counts the *commits*, or transactions, that its disk has synced, and reports the count together with
-//! its *run*, the number of its present process. Its peers, the *witnesses*, store the report. Say that b has heard
-//! "run 7, 500 commits". When a is back in another run, b reminds it of that in a [`Testimony`]. A disk's count never
-//! falls, so if run 7 ended with only 400 commits on a's disk, that disk has lost some. Host a is then [in
+//! the number of its process's present run. Its peers, the *witnesses*, store the report. Say that b has heard "run 7,
+//! 500 commits". When a is back in another run, b reminds it of that in a [`Testimony`]. A disk's count never falls, so
+//! if run 7 ended with only 400 commits on a's disk, that disk has lost some. Host a is then [in
 //! doubt](history::Log::handle_doubt), and does not vote until it has *recovered* by storing a leader's log.
 //!
 //! A witness keeps the count of an earlier run until its subject has shown that it has those commits, or has recovered.

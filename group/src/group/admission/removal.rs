@@ -1,9 +1,9 @@
 //! Removes members for good, lets them back in, and makes sure that no leader forgets either.
 //!
-//! Suppose that Ana's laptop is stolen, and Ben runs `@remove ana`. The leader drops the laptop from the *roster*, its
-//! list of the group, and *bars* its id: every member then refuses links to it. Barring a peer and allowing it back
-//! are both *decisions*. They are kept in the roster's *register*, which also remembers the *last holder* of each name,
-//! so that a member can be removed by name while it is away.
+//! Suppose that Ana's laptop is stolen, and Ben runs `@remove ana`. The leader drops the laptop from its roster of
+//! members, and bars its id: every member then refuses links to it. Barring a peer and allowing it back are both
+//! *decisions*. They are kept in the roster's register, which also remembers who last had each name, so that a member
+//! can be removed by name while it is away.
 //!
 //! The next leader may have been off during the removal. So decisions are numbered, and the greatest one about each
 //! peer counts. That makes the register a last-writer-wins set (Shapiro et al., 2011), whose copies agree in whatever

@@ -1,13 +1,12 @@
 //! Admits, drops and renames users at the leader, so that no two of them have the same name.
 //!
-//! A *gateway* is a member's port for people who chat without being members. Suppose that Ben chats through the gateway
-//! of host b, which is then his *home*. Each member is also the home of its *own* user, who stands for the member
-//! itself. Only the leader edits the *roster*, the list of everybody in the group, so b sends it a *claim*: "Ben is
-//! here", and later "Ben is gone". A home repeats each claim until the roster agrees or the leader refuses it, so a
-//! claim that is ignored here is not lost.
+//! Suppose that Ben runs no member, and chats through the gateway port of host b, his home. Only the leader edits the
+//! roster, which lists such users beside each member's own, so b sends it a claim: "Ben is here", and later "Ben is
+//! gone". A home repeats each claim until the roster agrees or the leader refuses it, so a claim that is ignored here
+//! is not lost.
 //!
-//! A new user is refused if somebody else, the name's *holder*, has the name. A user who was in the chat before, as
-//! when two groups meet, is in the middle of a conversation, and gets a numbered name such as `ben-2` instead.
+//! A new user is refused if somebody else holds the name. A user who was in the chat before, as when two groups meet,
+//! is in the middle of a conversation, and gets a numbered name such as `ben-2` instead.
 
 use std::collections::BTreeSet;
 

@@ -1,9 +1,7 @@
 //! Carries private messages from one user to another, outside the replicated log that all members read.
 //!
-//! A *user* is anybody who chats: the person at a member, whose id is that of the member, or somebody who is connected
-//! through a member. That member is the user's *home*. The *roster* is the leader's list of all users and their homes.
-//!
-//! Suppose that Ana, whose home is a, writes to Ben, whose home is b:
+//! Each user chats through one member, their home, which the leader's roster names. The person at a member has the id
+//! of that member. Suppose that Ana, whose home is a, writes to Ben, whose home is b:
 //!
 //! 1. a sends the message to b, and repeats it every second, because the network may lose it (`sent.rs`).
 //! 2. b hands it to Ben. Once Ben has taken it, b acknowledges it. b also remembers its id, so that Ben does not get
@@ -47,7 +45,7 @@ pub(super) struct DirectMessages {
 }
 
 impl DirectMessages {
-    /// Creates the state for one run of this member's process. A message's id consists of a *session* and a number.
+    /// Creates the state for one run of this member's process. A message's id consists of a session and a number.
     /// `session` must serve private messages alone, because public messages take effect in the order of their numbers,
     /// which may therefore have no gaps.
     pub(super) fn new(session: Session) -> Self {

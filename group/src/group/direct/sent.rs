@@ -1,10 +1,9 @@
 //! Keeps the private messages that this member has sent until they are acknowledged, and says when to repeat them.
 //!
-//! Suppose that Ana writes to Ben. The message goes to Ben's *home*, the member through which he is connected. A link
-//! may break under it, or a member that relays it may die, and nothing else would bring it there: private messages are
-//! not in the replicated log. So it stays *pending* here, and is due again every second. That ends in one of three
-//! ways: Ben's home acknowledges it, Ben leaves, or five seconds pass. Each of these removes it, so Ana hears one
-//! outcome.
+//! Suppose that Ana writes to Ben. The message goes to his home, the member through which he is connected. A link may
+//! break under it, or a member that relays it may die, and nothing else would bring it there: private messages are not
+//! in the replicated log. So it stays *pending* here, and is due again every second. That ends in one of three ways:
+//! Ben's home acknowledges it, Ben leaves, or five seconds pass. Each of these removes it, so Ana hears one outcome.
 //!
 //! This module only keeps the table and its timers. The caller sends the messages, and reports their outcomes.
 

@@ -3,17 +3,16 @@
 //! Being reachable does not make a peer a member. Host c may be a newcomer that waits for admission, a member of
 //! another group, or a member that was removed. So a frame from c passes these checks in turn:
 //!
-//! 1. If the group has *fixed voters*, a set number of members that confirm its log, the *gate* blocks c until it has
-//!    shown the same *initial configuration*, the ids of the group's founders. Until then only the messages by which it
-//!    shows that are handled.
-//! 2. If c is unreachable, or *barred* because the group has removed it, the frame is dropped.
-//! 3. If c is not in the *roster*, the leader's list of members, it may ask to join and compare rosters. It may not
-//!    chat, take part in the log or send requests. Its extensions do get through, so each layer above the group checks
-//!    the sender itself.
+//! 1. If the group was founded with a fixed number of voters, the gate blocks c until it has shown the same initial
+//!    configuration, and so the same founders. Until then only the messages by which it shows that are handled.
+//! 2. If c is unreachable, or the group has removed it, the frame is dropped.
+//! 3. If c is not in the leader's roster of members, it may ask to join and compare rosters. It may not chat, take part
+//!    in the log or send requests. Its messages for the layers above the group do get through, so each layer checks the
+//!    sender itself.
 //!
-//! A frame holds a [`Message`] of the group, an *extension* for a layer above the group, or a *cast*, which is a
-//! program's broadcast that bypasses the history. Messages that have a tag of their own travel in an
-//! [`Envelope`]. One of them is the *hello*, in which a peer tells its version and its features.
+//! A frame holds a [`Message`] of the group, a message for a layer above the group, or a cast, a program's broadcast
+//! that bypasses the history. Messages that have a tag of their own travel in an [`Envelope`]. One of them is the
+//! hello, in which a peer tells its version and its features.
 
 use bytes::Bytes;
 use overlay::PeerId;
@@ -82,8 +81,7 @@ impl Engine {
                 // The peer's next messages may be among the same frames, and would be dropped if it were still blocked.
                 self.update_gate();
             }
-            // These tell which versions of the group's rules (*levels*) the sender understands, and its number of
-            // voters.
+            // These tell which levels of the group's rules the sender understands, and its number of voters.
             Envelope::Levels(levels) => {
                 self.gate.upgrade.handle_report(from, levels);
                 self.follow_partners_level();
@@ -238,8 +236,7 @@ impl Engine {
         self.drain();
     }
 
-    /// Passes on a private message, or a part of the history: the replicated log, or the *pool* of unconfirmed
-    /// messages.
+    /// Passes on a private message, or a part of the history: the replicated log, or the pool of unconfirmed messages.
     fn handle_content(&mut self, from: PeerId, message: Message) {
         let Self { cx, members, .. } = self;
         let now = cx.now.instant;

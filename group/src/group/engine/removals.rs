@@ -1,11 +1,11 @@
 //! Keeps a host that is cut off from removing the servers of a group with fixed voters.
 //!
-//! Suppose that a, b and c are the *voters*, the members whose majority confirms log entries, and that c's network
-//! fails. From c, the others look dead, and c leads itself. If it removed a, then a would exit when the network is back,
-//! although it has been working all along. So a leader removes a voter only with a quorum. The same goes for a *spare*,
-//! a member that could take a voter's seat, because it may have done so on the other side.
+//! Suppose that a, b and c are the voters, and that c's network fails. From c, the others look dead, and c leads
+//! itself. If it removed a, then a would exit when the network is back, although it has been working all along. So a
+//! leader removes a voter only with a quorum. The same goes for a spare member that could take a voter's seat, because
+//! it may have done so on the other side.
 //!
-//! A leader that was cut off a moment ago still believes in its quorum. So it asks for a *barrier*, which passes only
+//! A leader that was cut off a moment ago still believes in its quorum. So it asks for a barrier, which passes only
 //! once a majority has answered a heartbeat that began after the request:
 //!
 //! ```text

@@ -1,7 +1,7 @@
 //! Takes a group without fixed voters to level 4.
 //!
 //! In such a group the level changes no rule of the log. It only says that no member of 0.1.6 can take part any more.
-//! So it needs neither an entry nor a quorum: a member is at level 4 once it is *bound* to it, which means that it
+//! So it needs neither an entry nor a quorum: a member is at level 4 once it is bound to it, which means that it
 //! refuses older peers, and it binds itself when it meets a member that is. Ana can therefore have a text erased while
 //! all other laptops are closed, and no takeover or merge of two histories can undo the level.
 //!

@@ -1,16 +1,16 @@
 //! Tracks whether this member could rebuild the application's state from its own disk, and keeps it from voting if not.
 //!
-//! An application may build a *state machine* from the log, and save it from time to time. After a restart it loads the
+//! An application may build a state machine from the log, and save it from time to time. After a restart it loads the
 //! saved state, and applies the entries after it. So those entries must stay on the disk, without a gap.
 //!
 //! Suppose that c has saved its state at index 100, and is away while the others trim their logs up to 500. On its
-//! return, c's log *installs a snapshot*: it skips to 500 without ever getting the entries between. Now c is
-//! *restoring*, until it has fetched the state from a peer. If c voted meanwhile, a and c could go on while b falls
-//! behind and skips too, which would leave the state on a's disk alone. So c *withholds its disk*: it acknowledges
-//! nothing, and takes no *seat*, which is a place among the voters whose quorum confirms entries.
+//! return, c's log installs a snapshot: it skips to 500 without ever getting the entries between. Now c is *restoring*,
+//! until it has fetched the state from a peer. If c voted meanwhile, a and c could go on while b falls behind and skips
+//! too, which would leave the state on a's disk alone. So c *withholds its disk*: it acknowledges nothing, and takes no
+//! seat among the voters.
 //!
-//! The *keyspace* is the built-in state machine behind locks. A group can gain it at any time, so unlike an
-//! application's own state machine it does not begin at the first entry, but at an index called its *origin*.
+//! A group can gain the keyspace, the built-in state machine behind locks, at any time, so unlike an application's own
+//! state machine it does not begin at the first entry, but at an index called its *origin*.
 
 use crate::group::context::Context;
 
@@ -98,9 +98,9 @@ impl SavedState {
         // A member that lacks the group's state machine could never pass the state on, so it takes no seat. It keeps
         // one that it already has.
         let is_stateless_spare = self.is_lacking() && !log.voters().contains(&log.me());
-        // An *observer* is a member, such as a laptop, that keeps the log but is meant never to vote, so it must get no
-        // seat either. It withholds its disk because leaders of every version understand that, whereas an older one
-        // would not apply a new rule (decision 30).
+        // An observer, such as a laptop, keeps the log but is meant never to vote, so it must get no seat either. It
+        // withholds its disk because leaders of every version understand that, whereas an older one would not apply a
+        // new rule (decision 30).
         let withholds_disk = self.is_restoring || is_stateless_spare || is_observer;
         cx.timeline.history_mut().handle_restoring(withholds_disk, cx.now.instant);
     }

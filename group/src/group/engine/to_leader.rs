@@ -1,9 +1,8 @@
 //! Carries requests to the leader, serves them there, and carries the responses back.
 //!
-//! Only the leader may change the *roster*, the list of members and their users. So if Ana wants another name, her
-//! member sends the leader a *request*, and if Ben connects to a member's *gateway*, its port for people who are not
-//! members, that member sends a *claim* to a place in the roster for him. A program that embeds a member can send
-//! requests of its own, which the leader's program answers.
+//! Only the leader may change the roster of members and their users. So if Ana wants another name, her member sends the
+//! leader a request. If Ben, who runs no member, connects to a member's gateway, that member sends a claim to have him
+//! listed. A program that embeds a member can send requests of its own, which the leader's program answers.
 //!
 //! The asking member may be the leader itself. A peer has no link to itself, so each step here either sends a message
 //! or calls the method that would have received it. The modules `requests` and `users` decide when to ask and to ask

@@ -1,12 +1,10 @@
 //! Decides which reachable peers the parts of a member get to see, and switches the parts to fixed voters.
 //!
-//! A group with *fixed voters* has a set number of members that confirm its log, and stops without a majority of them.
-//! It must never mix with another group, or two leaders could hold the same lock. Suppose that host c loses its disk
-//! and is set up again as part of a new group, while a and b still dial its address. The *gate* then *blocks* c: the
-//! election, the roster (the list of members) and the log never hear that it is reachable. A peer is unblocked once it
-//! has shown the same *initial configuration*, the ids of the group's founders, and understands the *level* (the
-//! version of the group's rules) that this member is bound to. An initial configuration is *sealed* once all founders
-//! have stored it.
+//! A group that was founded with a fixed number of voters must never mix with another group, or two leaders could hold
+//! the same lock. Suppose that host c loses its disk and is set up again as part of a new group, while a and b still
+//! dial its address. The gate then blocks c: the election, the roster and the log never hear that it is reachable. A
+//! peer is unblocked once it has shown the same initial configuration, which all founders have sealed by storing it,
+//! and understands the level of the group's rules to which this member is bound.
 //!
 //! The [`Gate`] makes those decisions, and this module carries them out in the other parts. Decisions 21 and 24 in
 //! `docs/decisions` explain initial configurations and levels.
@@ -153,8 +151,8 @@ impl Engine {
     }
 
     /// With fixed voters, binds this member to the level of its log, and at least to level 3, to which the leader then
-    /// raises the group. Returns true if the bound has risen since the last call. Being *bound* means that it refuses
-    /// peers that do not understand that level.
+    /// raises the group. Returns true if the bound has risen since the last call. A bound member refuses peers that do
+    /// not understand that level.
     fn review_bound(&mut self) -> bool {
         if self.gate.initial_config().is_some() {
             self.gate.upgrade.bind(self.voting.fold().level().max(Level::THREE));

@@ -1,14 +1,13 @@
 //! Decides whether a member that cannot get into a group with fixed voters waits, gives up, or goes on alone.
 //!
-//! Such a group has a set number of members that confirm its *history*, the replicated log, and is identified by its
-//! *initial configuration*, the ids of its founders. A member's *gate* refuses the peers with another history, the
-//! *foreigners*. Suppose that host a starts, and its *seeds*, the addresses to join through, lead to b and c. What
-//! stands in its way is an [`Obstacle`], which is shown to the operator:
+//! Such a group is identified by its initial configuration, the ids of its founders, and a member's gate refuses
+//! foreigners, whose replicated log is of another group. Suppose that host a starts, and its seed addresses lead to b
+//! and c. What stands in its way is an [`Obstacle`], which is shown to the operator:
 //!
 //! - If b and c are not up yet, and the three are to found a group, waiting helps.
 //! - If b and c are foreigners, it does not, so a gives up and says why.
-//! - But if a was *restored* from a backup, which gives it a new initial configuration, b and c may just be hosts of
-//!   the old group. Then a may have the only good copy of the history, and goes on without them.
+//! - But if a was restored from a backup, which gives it a new initial configuration, b and c may just be hosts of the
+//!   old group. Then a may have the only good copy of the history, and goes on without them.
 
 use overlay::{Address, DialError, PeerId, Refusal};
 use tracing::warn;

@@ -6,14 +6,13 @@
 //!
 //! 1. b sends the leader a numbered request. One request serves all the reads that began before it was sent.
 //! 2. The leader notes its confirmed index. It cannot answer yet, because it may have been replaced without knowing it.
-//! 3. The leader begins a *round*, one of the numbered heartbeats that renew its lease, its permission to work. A
-//!    *voter*, which is a Paxos acceptor, grants the round only if it has promised no later leader. A majority of
-//!    grants thus proves that no successor had confirmed anything when the request arrived.
+//! 3. The leader begins a round, one of the numbered heartbeats that renew its lease. A voter grants the round only if
+//!    it has promised no later leader. A majority of grants thus proves that no successor had confirmed anything when
+//!    the request arrived.
 //! 4. The leader answers with the index, and the read goes ahead once b's state has reached it.
 //!
 //! Every member has a [`Barriers`], which plays the reader's part and, while the member leads, the leader's part too. A
-//! leader is *established* under a *ballot*, its Paxos proposal number, once a quorum has promised that. *Decided*
-//! means the same as confirmed.
+//! leader counts as established once a quorum has promised its Paxos ballot.
 
 #[cfg(test)]
 mod tests;
@@ -208,14 +207,13 @@ impl Barriers {
     }
 }
 
-/// Returns true if the leader of a group with fixed voters may have another *history*: a log that does not continue
-/// this member's, as after an operator has forced the group to go on without a quorum. Voters are *fixed* if the group
-/// was founded with `--voters`.
+/// Returns true if the leader of a group with fixed voters may have a log that does not continue this member's, as
+/// after an operator has forced the group to go on without a quorum.
 ///
 /// Its indexes then stand for other entries. This member's log may have reached such an index long ago, and the read
 /// would see state that the group has abandoned. A leader that has not reported its history yet counts too, because its
-/// answer is urgent and can overtake that report. The `history_id` is the id of this member's history. Without one it
-/// has confirmed nothing, and so has no abandoned state.
+/// answer is urgent and can overtake that report. Without a `history_id`, this member has confirmed nothing, and so has
+/// no abandoned state.
 fn may_be_in_other_history(leader: PeerId, log: &Log<PeerId>) -> bool {
     log.fixed_voters().is_some() && log.history_id().is_some() && leader != log.me() && log.may_be_elsewhere(leader)
 }

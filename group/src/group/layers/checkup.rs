@@ -14,15 +14,14 @@
 //! If every disk in reach has failed, one of the broken members leads as a [last resort](last_resort).
 //!
 //! An idle member always looks healthy, so fitness has to be *proved* by measurements. And a member that was unfit is
-//! on *probation*: it stays unproven for a while, and for longer each time that its trouble has cost it the lead.
+//! on probation: it stays unproven for a while, and for longer each time that its trouble has cost it the lead.
 //!
 //! This module gives the verdict. The evidence comes from [`disk`], [`links`], [`Lag`] and [`Integrity`], and
 //! [`Reports`] tells the others. The checkup needs no timer, because heartbeats wake every member often enough.
 //! `docs/decisions/031-fitness.md` has the alternatives that were rejected.
 //!
-//! A *voter* is a member that counts towards a quorum. The *state machine* is the application's, and applies the
-//! confirmed entries. The *driver* is the code that does the member's I/O. A member is *congested* if slow links are
-//! its own fault. A *trial* is a burst of data by which it proves its bandwidth.
+//! The state machine in the table is the application's. A member counts as congested if slow links are its own fault,
+//! and proves its bandwidth by a trial, a burst of data.
 
 mod disk;
 mod last_resort;

@@ -1,13 +1,13 @@
 //! Keeps a member in a crash loop from taking the lead at each start.
 //!
-//! Suppose that host a has the highest *rank*, so that the election prefers it to any other leader, but crashes a few
+//! Suppose that host a has the highest rank, so that the election prefers it to any other leader, but crashes a few
 //! seconds after each start, and is restarted each time. It would ask the leader to yield, take the lead and crash
 //! again, and each turn would interrupt the leader's work.
 //!
 //! A process cannot count its own crashes, and may come back under another id. So every member counts the crashes of
-//! all others, by name. A *run* is one lifetime of a process, and it has *crashed* if another run appears under its
-//! name although it never said goodbye. From the second crash in a row, a is *damped*: whoever leads ignores its
-//! requests to yield until it has been running for a while. A vacant lead needs no request, and is never delayed.
+//! all others, by name. One run of a process counts as crashed if another run appears under its name although it never
+//! said goodbye. From the second crash in a row, a is *damped*: whoever leads ignores its requests to yield until it
+//! has been running for a while. A vacant lead needs no request, and is never delayed.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};

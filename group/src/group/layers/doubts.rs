@@ -5,16 +5,15 @@
 //! forgotten is *in doubt*, and does not vote until these steps are complete:
 //!
 //! 1. b announces its doubt, with a fresh number.
-//! 2. The leader takes a new ballot (a Paxos proposal number), and names it in an *inquiry* that repeats b's number.
+//! 2. The leader takes a new Paxos ballot, and names it in an *inquiry* that repeats b's number.
 //! 3. b promises that ballot, and its doubt ends once it has stored that leader's log.
 //!
 //! The [log](history::Log::handle_doubt) takes all these decisions. This module only keeps each peer informed, with a
 //! [`DoubtReport`] of three parts: the sender's doubt, the receiver's doubt as the sender knows it, and any inquiry.
 //! Reports can be lost, so members repeat them while they know of any doubt. A healthy group sends nothing.
 //!
-//! A *voter* is a Paxos acceptor. The fresh number shows that the ballot was chosen after the doubt began. That ballot
-//! is meant to outbid any promise that b has forgotten. Merely announcing the doubt would not do, because the
-//! announcement can be lost.
+//! The fresh number shows that the ballot was chosen after the doubt began. That ballot is meant to outbid any promise
+//! that b has forgotten. Merely announcing the doubt would not do, because the announcement can be lost.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};

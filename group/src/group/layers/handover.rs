@@ -1,10 +1,10 @@
 //! The orderly way in which a leader gives up the lead.
 //!
 //! Suppose that host a leads and runs the group's job, and Ana types `step-down b`. If a yielded at once, b would have
-//! to wait for a's *lease*, its time-limited permission to work, to expire. And b would run once more any request of a
-//! program that a had not answered yet. So a *handover* stays pending while three things happen:
+//! to wait for a's lease to expire. And b would run once more any request of a program that a had not answered yet. So
+//! a *handover* stays pending while three things happen:
 //!
-//! 1. a gives up its lease, and waits until the application has dropped its *guards*, which show that work is running.
+//! 1. a gives up its lease, and waits until the application has dropped its guards, which show that work is running.
 //! 2. a notes the release in the log, and waits until that is confirmed. From this note, b knows that it need not wait.
 //! 3. Meanwhile, the running requests finish.
 //!
@@ -12,7 +12,6 @@
 //! members hold the lease, because an heir that finds no release waits for the whole lease.
 //!
 //! Since Ana has named b, a also *appoints* it. Otherwise any member of higher rank would take the lead from b at once.
-//! *Rank* is the order in which the election prefers members: by priority, and then by who joined first.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -92,7 +91,7 @@ pub(super) enum Release {
 pub(crate) struct Handover {
     pending: Option<Pending>,
     appointment: Option<Appointment>,
-    /// The *stopping time*: how long the application's work may take to stop.
+    /// How long the application's work may take to stop.
     stopping: Duration,
     has_running_requests: bool,
     /// The end of the pending handover's wait for running requests. `None` once that wait is over.

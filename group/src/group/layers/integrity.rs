@@ -9,8 +9,7 @@
 //! logs have then *diverged*, and neither adopts the other's. A member that has diverged from too many voters is
 //! *outvoted*. It could confirm nothing as the leader, so it leaves the lead to the other side.
 //!
-//! A *voter* is a member that counts towards a quorum. This module only decides. The *driver*, the code that does the
-//! member's I/O, carries out a quarantine.
+//! This module only decides. The driver carries out a quarantine.
 
 use std::time::{Duration, Instant};
 

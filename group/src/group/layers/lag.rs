@@ -7,17 +7,14 @@
 //! Suppose that the leader shows a confirmed length of 100 at second 0, and one of 200 at second 1. Host b keeps each
 //! as a *mark*, until its own log has reached it. If b has 150 entries at second 4, its lag is 3 seconds.
 //!
-//! The lengths come mainly from the leader's urgent messages, such as the heartbeats that renew its lease, its
-//! permission to work. The log's own heartbeats queue behind the very entries that b is waiting for, and so would hide
-//! the lag.
+//! The lengths come mainly from the leader's urgent messages, such as the heartbeats that renew its lease. The log's
+//! own heartbeats queue behind the very entries that b is waiting for, and so would hide the lag.
 //!
 //! A member without marks may be up to date, or may just have heard nothing. So after a start, a pause or a loss of the
 //! quorum, it is *out of touch* until it reaches a mark.
 //!
-//! *Decided* means the same as confirmed. A *voter* is a Paxos acceptor, so it *accepts* entries before they are
-//! decided. A *ballot* identifies one leader's term, and a leader is *established* once a quorum has promised it. A
-//! member with another *history* has a log that does not continue this member's, so their lengths cannot be compared.
-//! The log calls such a member *elsewhere*.
+//! A member of another history has a log that does not continue this member's, so their lengths cannot be compared. The
+//! log calls such a member elsewhere.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};

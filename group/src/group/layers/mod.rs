@@ -21,11 +21,10 @@
 //! | [`seats`] | gives a server its place among the fixed voters back |
 //! | [`checkup`] | judges whether this member is fit to lead, with [`lag`], [`integrity`] and [`reports`] |
 //!
-//! [`Layers`] passes each input to the layers that it concerns, and carries out what the lease asks of the log. A group
-//! has *fixed voters* if it was founded with `--voters`, and some rules apply only then. A *voter* is a member that
-//! counts towards a quorum. A leader is *established* once a quorum has promised its ballot. It announces its lease in
-//! a log entry, the *note*, and a *release* is a note that spares its successor the wait for that lease. The
-//! application holds *guards* while it works under the lease.
+//! [`Layers`] passes each input to the layers that it concerns, and carries out what the lease asks of the log. Some
+//! rules apply only in a group whose voters were fixed with `--voters`. Once a quorum has promised its ballot, a leader
+//! notes its lease in the log. A later note can release the lease, which spares the successor the wait for it, once the
+//! application has dropped the guards that it holds while it works.
 
 mod barriers;
 mod checkup;
@@ -113,7 +112,7 @@ pub(super) struct Layers {
     pub(super) delays_handover: bool,
     /// The time that an answer may take: the timeout, or more over slow links.
     pub(super) adaptive_timeout: Duration,
-    /// The configured timeout, which is the adaptive timeout over fast links.
+    /// The configured timeout. Over fast links, the adaptive timeout equals it.
     pub(super) timeout: Duration,
 }
 
@@ -293,8 +292,8 @@ impl Layers {
         }
     }
 
-    /// Tells the election how much silence to tolerate, given the number of this member's links. The *roster* is the
-    /// leader's list of members, and a group above `FANOUT` counts as large.
+    /// Tells the election how much silence to tolerate, given the number of this member's links. A group above `FANOUT`
+    /// counts as large.
     pub(super) fn update_election_timeout(&mut self, links: usize, members: &mut Members, now: Instant) {
         let size = members.roster().map_or(0, |roster| roster.members().count());
         let is_forming = self.forming.review(links, size, now);

@@ -1,13 +1,12 @@
 //! Keeps a newly elected leader from raising a ballot before it has heard from a quorum, as with Raft's pre-vote.
 //!
 //! The election needs no quorum, so when host c is cut off from a and b, it elects itself. To lead the log, it would
-//! then choose a higher *ballot*, the Paxos proposal number, and promise itself to accept no lower one. That promise
-//! could never be taken back. On c's return, it would force the healthy leader a to take a still higher ballot. The
-//! ballot is also the fencing token, so a's work would be interrupted for nothing.
+//! then choose a higher Paxos ballot, and promise itself to accept no lower one. That promise could never be taken
+//! back. On c's return, it would force the healthy leader a to take a still higher ballot. The ballot is also the
+//! fencing token, so a's work would be interrupted for nothing.
 //!
 //! Unlike in Raft, no message is added for this. Every follower writes to a new leader anyway, so any message that
-//! arrives after the election counts as its sender's pre-vote. Only *voters*, the members that act as Paxos acceptors,
-//! count towards the quorum.
+//! arrives after the election counts as its sender's pre-vote. Only voters count towards the quorum.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -54,8 +53,8 @@ impl PreVote {
         }
     }
 
-    /// Returns true if this member needs a ballot, and has heard from enough voters to raise one. It needs none while
-    /// it is *established*, which means that a quorum has promised the ballot that it has.
+    /// Returns true if this member needs a ballot, and has heard from enough voters to raise one. It needs none while a
+    /// quorum has promised the ballot that it has.
     pub(super) fn allows_ballot(&self, pause: Duration, members: &Members, log: &Log<PeerId>, now: Instant) -> bool {
         let Some(term) = &self.term else { return false };
         // When a partition heals, this member hears the others before it learns that they have a leader. So a peer that

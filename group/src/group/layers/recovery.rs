@@ -1,16 +1,14 @@
 //! Brings back chat messages and votes from the members' disks, after outages, merges and upgrades.
 //!
 //! Each member with a disk sends all peers a [`DiskReport`], which says what that disk holds. The reports serve three
-//! purposes. A *history* is one line of descent of the log, and its id is a `HistoryId`. A *voter* is a member that
-//! counts towards a quorum. A *session* is one author during one run of its program. The *driver* is the code that does
-//! this member's I/O.
+//! purposes.
 //!
-//! **Founding.** The log hears of each disk, so that a *blank* member, one without a log, founds no new history while a
+//! **Founding.** The log hears of each disk, so that a blank member, one without a log, founds no new history while a
 //! stored one is in reach.
 //!
-//! **Salvage.** Suppose that Ana and Ben were apart, and each side confirmed messages in a history of its own. When
-//! they meet, the histories *merge*, and Ben's loses. The messages that it had confirmed are *displaced*: they are cut
-//! from his log, but stay on his disk. A [`Salvage`] reads them, and this module offers them to the leader, which
+//! **Salvage.** Suppose that Ana and Ben were apart, and each side confirmed messages in a log, or history, of its own.
+//! When they meet, the histories *merge*, and Ben's loses. The messages that it had confirmed are *displaced*: they are
+//! cut from his log, but stay on his disk. A [`Salvage`] reads them, and this module offers them to the leader, which
 //! confirms them again. An author's messages are numbered and confirmed in order, so the leader has to *skip* those
 //! that nobody offers, and cannot undo that. It must not do so while a disk may still have them. So a report says
 //! whether the salvage has finished, and then lists its *holes*: for each author whose messages wait behind a gap, the
@@ -18,8 +16,7 @@
 //!
 //! **Former ids.** The upgrade from random ids to ids that are derived from keys gives every voter another id, so the
 //! log misses all its voters. A report therefore names its sender's former id. Once every missing voter is back in this
-//! way, the leader *takes over*, which replaces the voters without their quorum
-//! (`docs/decisions/011-ids-from-keys.md`).
+//! way, the leader takes over, which replaces the voters without their quorum (`docs/decisions/011-ids-from-keys.md`).
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -42,8 +39,8 @@ use crate::service::{Lineage, Origin, UpgradeRecord, WitnessRecord};
 /// next attempt does not interrupt the last.
 const SUCCESSION_RETRY: Duration = Duration::from_secs(5);
 
-/// The time after which the report and the *hello*, which tells this member's version, are sent again. A member that
-/// relays them may lose or reorder them.
+/// The time after which the report and the hello with this member's version are sent again. A member that relays them
+/// may lose or reorder them.
 const REFRESH: Duration = Duration::from_secs(10);
 
 /// How long nothing is skipped after a disk has vanished in the middle of a merge. It is enough for a reboot, and no
@@ -61,7 +58,7 @@ pub struct Recovered {
     pub upgrade: UpgradeRecord,
     /// The addresses of earlier members, the latest last. The driver dials each for that member only.
     pub absent: Vec<(PeerId, Address)>,
-    /// The numbers of each session's displaced lines, which the application saw in an earlier run.
+    /// The numbers of each session's displaced records, which the application saw in an earlier run.
     pub displaced: BTreeMap<Session, Range<u64>>,
     /// The id that this member had before members had keys.
     pub former_id: Option<PeerId>,
@@ -229,8 +226,8 @@ impl Recovery {
     fn holes(&self, history: Option<HistoryId<PeerId>>, members: &Members) -> Option<Holes> {
         let mut all = Holes::new();
         for (peer, report) in &self.reports {
-            // An *observer*, which never votes, or a member that is rebuilding its state, reports no history, but may
-            // have displaced chat. So every member in reach counts, unless its disk has failed.
+            // An observer, or a member that is rebuilding its state, reports no history, but may have displaced chat.
+            // So every member in reach counts, unless its disk has failed.
             let is_member = || members.partners().contains(peer) || *peer == members.me().id;
             let may_offer = report.state.has_history || (is_member() && !report.state.has_failed);
             if may_offer {

@@ -7,9 +7,8 @@
 //!   thus name a on any host.
 //! - While the leader is slow, the healthy members report to it too, so that it can choose a successor.
 //!
-//! A report is repeated regularly, and lapses otherwise, so a lost one misleads nobody for long. It goes only to
-//! *partners*, the other members in reach, and only to those whose version has the feature `FITNESS`, and so
-//! understands it.
+//! A report is repeated regularly, and lapses otherwise, so a lost one misleads nobody for long. It goes only to the
+//! members in reach, and only to those whose version has the feature `FITNESS`, and so understands it.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};

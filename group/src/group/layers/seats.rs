@@ -1,12 +1,12 @@
 //! Gives a server its *seat*, its place among the fixed voters, back from a member that has stood in for it.
 //!
-//! Suppose that servers a, b and c vote, and that an application's host runs a *spare*, a member with a disk but no
-//! seat. When c restarts, the spare gets its seat, so that the group can still afford a failure. If it stayed that way,
-//! a few restarts would leave the quorum with machines that come and go.
+//! Suppose that servers a, b and c vote, and that an application's host runs a spare member, with a disk but no seat.
+//! When c restarts, the spare gets its seat, so that the group can still afford a failure. If it stayed that way, a few
+//! restarts would leave the quorum with machines that come and go.
 //!
 //! The operator has named the servers already, in the addresses to join through. So a member that finds itself in its
-//! own list *claims* a seat while it has none, and a voter that does not find itself there *offers* its own. Each says
-//! so in its hello. The leader swaps two members once both wishes have lasted for [`STEADY`].
+//! own list claims a seat while it has none, and a voter that does not find itself there *offers* its own. Each says so
+//! in its hello. The leader swaps two members once both wishes have lasted for [`STEADY`].
 //!
 //! Each member speaks only for itself. If leaders judged the others by their own lists, two leaders with different
 //! lists would undo each other's changes. See `docs/decisions/030-observers.md`.

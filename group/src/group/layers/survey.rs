@@ -5,8 +5,8 @@
 //! and values with which the application describes a member.
 //!
 //! Suppose that Ana's laptop moves to another network. Its condition then has a new first address, and is sent at once.
-//! Every member notes that address. The leader also writes it into the *roster*, its list of the group's members, so
-//! that those who were not told can find her too.
+//! Every member notes that address. The leader also writes it into its roster of members, so that those who were not
+//! told can find her too.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -72,8 +72,8 @@ impl Survey {
         }
     }
 
-    /// Takes the condition of a peer, or of this member. The *driver*, the code that does this member's I/O, supplies
-    /// the latter every second or two, so the repetitions need no timer.
+    /// Takes the condition of a peer, or of this member. The driver supplies the latter every second or two, so the
+    /// repetitions need no timer.
     pub(super) fn handle(&mut self, from: PeerId, condition: Condition, members: &mut Members, cx: &mut Context) {
         let condition = condition.bounded();
         let is_own = from == members.me().id;

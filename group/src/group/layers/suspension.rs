@@ -1,11 +1,10 @@
 //! Keeps a fixed voter from working while another voter refuses it as removed.
 //!
-//! *Voters* are the members that count towards a quorum, and they are *fixed* if the group was founded with `--voters`.
-//! Suppose that a group has the fixed voters a, b and c, and that a and b lose power. The operator *takes over* at c,
-//! which begins a new *history*, a branch of the log, without their votes, and removes them from the group. When a and
-//! b boot, they are still a quorum of the old history, and would run the job beside c. A link to c would tell them of
-//! the takeover, but c refuses their connections, and they believe that they are removed only after ten seconds. So the
-//! first refusal *suspends* them: they lead nothing, and report that they have no quorum.
+//! Suppose that a group was founded with `--voters 3` on hosts a, b and c, and that a and b lose power. The operator
+//! takes over at c, which begins a new branch of the log, or history, without their votes, and removes them from the
+//! group. When a and b boot, they are still a quorum of the old history, and would run the job beside c. A link to c
+//! would tell them of the takeover, but c refuses their connections, and they believe that they are removed only after
+//! ten seconds. So the first refusal *suspends* them: they lead nothing, and report that they have no quorum.
 //!
 //! For the same reason, a member that has just started gives the other voters a moment to answer before it leads. It
 //! need not wait for a voter whose host says that nothing listens on the port, because no member runs there.
@@ -108,8 +107,8 @@ impl Suspension {
     }
 }
 
-/// Returns true if a refusal by this peer would count: it is another voter, and this member has not removed (*barred*)
-/// it. Otherwise two sides that have removed each other would both stop.
+/// Returns true if a refusal by this peer would count: it is another voter, and this member has not removed it.
+/// Otherwise two sides that have removed each other would both stop.
 fn counts(peer: PeerId, members: &Members, log: &Log<PeerId>) -> bool {
     peer != log.me() && log.voters().contains(&peer) && !members.known_register().is_barred(peer)
 }

@@ -1,9 +1,8 @@
 //! Tells the mesh, the layer that keeps connections, which peers it must refuse because the group has removed them.
 //!
-//! A removed peer is *barred*. A *register* holds the latest *decision* about each such peer: to bar it, or to let it
-//! back in. A member may see several registers that differ. Suppose that host a was off while Ana's laptop was removed,
-//! and then becomes the leader. Host b knows of the removal, but the register in a's *roster*, the leader's list of the
-//! group, lacks it.
+//! A removed peer is barred. A register holds the latest decision about each such peer: to bar it, or to let it back
+//! in. A member may see several registers that differ. Suppose that host a was off while Ana's laptop was removed, and
+//! then becomes the leader. Host b knows of the removal, but the register in a's roster of members lacks it.
 //!
 //! The leader's register is the one *in force*, so b does not bar the laptop until it has reminded a. If each member
 //! enforced its own list, they would disagree about who is reachable, and elections depend on that. See

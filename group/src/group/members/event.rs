@@ -2,8 +2,7 @@
 //!
 //! For example, when Ben leaves, the private messages that wait for him must fail. `Members` does not know the part
 //! that sends them, so it queues an event, and the engine passes that on. These events stay inside this crate, unlike
-//! the application's `Event`. The *roster* is the leader's list of everybody in the group. Everybody in the chat is a
-//! *user*, including those who take part through a member's *gateway*, its port for clients that are no members.
+//! the application's `Event`.
 
 use overlay::PeerId;
 
@@ -16,8 +15,8 @@ pub(crate) enum MembersEvent {
     Changed,
     /// This user has left, so private messages to them can no longer be delivered.
     Left(PeerId),
-    /// This peer, as the leader, has dropped a member from the roster. Open *proposals*, the questions that are put to
-    /// all members, may be waiting for its vote.
+    /// This peer, as the leader, has dropped a member from the roster. Open proposals, which need everybody's consent,
+    /// may be waiting for its vote.
     Dropped(PeerId, LeftReason),
     /// This peer has become a member, and the application has been given the messages from before it joined.
     Begun,

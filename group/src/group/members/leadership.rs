@@ -1,7 +1,7 @@
 //! Sets up this peer's part in the leader election, and explains its outcome to people.
 //!
-//! The election prefers the member of the highest *rank*: the highest `--priority`, and among equals the one that
-//! joined first. When Ben's member takes over, people read why, for example "it was the oldest of 3 members".
+//! The election prefers the member of the highest rank: the highest `--priority`, and among equals the one that joined
+//! first. When Ben's member takes over, people read why, for example "it was the oldest of 3 members".
 
 use std::time::Instant;
 

@@ -1,8 +1,8 @@
 //! Tells the mesh, the layer that keeps connections, which peers to link to.
 //!
-//! Every member needs a link to every other. When the *roster*, the leader's list of the group, gains host c, hosts a
-//! and b each ask for a link to it. The roster changes often, and the mesh keeps a link up by itself, so this module
-//! remembers its requests, and repeats one only if the member's address has changed.
+//! Every member needs a link to every other. When the leader's roster gains host c, hosts a and b each ask for a link
+//! to it. The roster changes often, and the mesh keeps a link up by itself, so this module remembers its requests, and
+//! repeats one only if the member's address has changed.
 
 use std::collections::BTreeMap;
 

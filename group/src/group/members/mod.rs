@@ -1,20 +1,17 @@
 //! This peer's view of the group: who belongs to it, who of them is here, and who leads.
 //!
-//! Two sources say who is in the group, and they often disagree. The *roster* is the leader's list of the members and
-//! their users, of which every member has a copy. The *mesh*, the layer that keeps connections, reports which peers are
-//! *reachable* from here. Suppose that host c crashes. Host a loses its link at once, and tells Ana that c's users have
-//! left, but the roster lists c until the leader drops it. A newcomer, in turn, is reachable before it is listed.
+//! Two sources say who is in the group, and they often disagree. Every member has a copy of the leader's roster, which
+//! lists the members and the users who chat through each, their home. The mesh, the layer that keeps connections,
+//! reports which peers are *reachable* from here. Suppose that host c crashes. Host a loses its link at once, and tells
+//! Ana that c's users have left, but the roster lists c until the leader drops it. A newcomer, in turn, is reachable
+//! before it is listed.
 //!
 //! [`Members`] takes both kinds of input, and keeps everything that depends on them in step: the *presence*, which is
-//! who the application is told is here, the links, the election, and the history's *partners*, which are the peers
-//! that are both listed and reachable. `admission` decides how the leader edits the roster, and `membership` sends it.
+//! who the application is told is here, the links, the election, and the history's partners, which are the peers that
+//! are both listed and reachable. `admission` decides how the leader edits the roster, and `membership` sends it.
 //!
-//! Everybody in the chat is a *user*, whose *home* is the member through which they take part. A *run* is one start of
-//! a member's process. An *epoch* is one leader's term. A *register* holds the decisions to *bar* removed peers or to
-//! let them back in. A member's *gateway* is its port for users who run no member. The *history* is the replicated log
-//! with the messages that wait for it, and a *voter* counts towards its quorum. *Rank* is the order of preference for
-//! the lead: by priority, and then by who joined first. A peer without a direct link can be reached through another,
-//! its *relay*.
+//! The roster also carries the register of the decisions to bar removed peers or to let them back in. The election
+//! ranks members by priority, and then by who joined first.
 
 mod barring;
 mod event;
@@ -363,8 +360,8 @@ impl Members {
         self.roster = Some(roster);
     }
 
-    /// Takes over the roster as the leader of a new epoch, and returns the change that tells the others. A *founder*,
-    /// which starts a group instead of joining one, has no roster, so it creates one and returns `None`.
+    /// Takes over the roster as the leader of a new epoch, and returns the change that tells the others. The founder of
+    /// a group has no roster, so it creates one and returns `None`.
     pub(super) fn begin_epoch(&mut self, epoch: Epoch<PeerId>, cx: &Context) -> Option<Change> {
         if let Some(roster) = &mut self.roster {
             return Some(roster.begin_epoch(epoch, cx.now.wall));

@@ -8,9 +8,8 @@
 //! A refusal names its ban, and the caller does not give up over one that it knows to be undone. But it may not know.
 //!
 //! So a member believes in its removal once at least as many members have refused it for a while as still answer it.
-//! That takes long enough to run a job twice. So in a group with a fixed number of *voters*, the members that count
-//! towards a quorum, it suspends its work sooner, for as long as one voter's refusal is recent. See
-//! `docs/decisions/018-removals-that-members-missed.md`.
+//! That takes long enough to run a job twice. So in a group with a fixed number of voters, it suspends its work sooner,
+//! for as long as one voter's refusal is recent. See `docs/decisions/018-removals-that-members-missed.md`.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};

@@ -1,8 +1,8 @@
 //! Lets the leader of a large group admit newcomers in batches.
 //!
-//! Suppose that a hundred members start at once. Each change of the *roster*, the leader's list of the group, goes to
-//! everybody, so admitting them one by one takes thousands of messages. Those who are admitted first also begin their
-//! handshakes with each other, which on a shared machine leaves the leader no time for the rest.
+//! Suppose that a hundred members start at once. Each change of the leader's roster of members goes to everybody, so
+//! admitting them one by one takes thousands of messages. Those who are admitted first also begin their handshakes with
+//! each other, which on a shared machine leaves the leader no time for the rest.
 //!
 //! So the leader holds the requests to join until no more arrive, and then answers them all with one change. The price
 //! is a slightly slower single join, so the caller answers at once in a small group. See

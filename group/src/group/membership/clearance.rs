@@ -2,14 +2,13 @@
 //!
 //! Members pass messages on to each other. Suppose that Ana's laptop is removed while host c is off. When c returns, it
 //! still takes the laptop for a member, and would hand it everything that it gets from a and b. So a and b hold back
-//! all content for c until it is *cleared*: it has shown a *roster*, the leader's list of the group, whose *register*
-//! of decisions has all *bans*. A *decision* either bans a peer, which removes it, or lets it back in. Host c stays
-//! cleared until the next ban, so a change of leader costs nothing.
+//! all content for c until it is *cleared*: it has shown a roster of members whose register has all bans. Each decision
+//! in a register either bans a peer, which removes it, or lets it back in. Host c stays cleared until the next ban, so
+//! a change of leader costs nothing.
 //!
-//! Usually a peer shows only the version of its roster, which is an *epoch*, one leader's term, and a count of changes.
-//! That is enough if this member has seen all bans in the same or an earlier version of that epoch, its *proof*,
-//! because a leader never drops a decision except for a later one. See
-//! `docs/decisions/018-removals-that-members-missed.md`.
+//! Usually a peer shows only the version of its roster, which is a leader's epoch and a count of changes. That is
+//! enough if this member has seen all bans in the same or an earlier version of that epoch, its *proof*, because a
+//! leader never drops a decision except for a later one. See `docs/decisions/018-removals-that-members-missed.md`.
 //!
 //! One register *covers* another if it has each of the other's bans, or a later decision about the same peer. A ban of
 //! this member itself does not count, because it must still be able to hand over its vote.

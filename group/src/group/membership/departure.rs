@@ -7,8 +7,7 @@
 //! 2. `hand_over` then leaves the election. A leader yields to the next in rank.
 //! 3. `finish_departure` ends the membership, for a leader once its successor has taken over.
 //!
-//! Each wait has a deadline, because the others may be down, and a program that is told to stop must do so soon. A
-//! *voter* is a member that counts towards the log's quorum, and the *partners* are the other members in reach. The
+//! Each wait has a deadline, because the others may be down, and a program that is told to stop must do so soon. The
 //! caller tries steps 2 and 3 after every input, and each does nothing until its turn has come.
 
 use std::time::{Duration, Instant};
@@ -44,9 +43,8 @@ impl Membership {
             return false;
         }
         let longest_wait = if cx.timeline.history().log().fixed_voters().is_some() {
-            // The group has a set number of voters, so a *spare*, a member with a disk that does not vote yet, may take
-            // this one's place. The log knows whether one is worth waiting for, and ends the wait itself, so this
-            // deadline lies beyond its own.
+            // The group has a set number of voters, so a spare member with a disk may take this one's place. The log
+            // knows whether one is worth waiting for, and ends the wait itself, so this deadline lies beyond its own.
             history::SEAT_TIMEOUT + self.timeout
         } else if self.is_unwanted {
             // A removed member cannot come back, so a vote that it takes along is lost for good, and perhaps the quorum
@@ -93,8 +91,7 @@ impl Membership {
         }
     }
 
-    /// Ends the membership at once. `how` is the last output, which tells the *driver*, the code that does this
-    /// member's I/O, why.
+    /// Ends the membership at once. `how` is the last output, which tells the driver why.
     pub(crate) fn end(&mut self, how: Output, members: &mut Members, cx: &mut Context) {
         // A leader's last edits of the roster would otherwise end with it.
         self.publish(members, cx);

@@ -1,8 +1,8 @@
-//! Spreads the *roster*, the leader's list of everybody in the group, until every member has the newest one.
+//! Spreads the roster, the leader's list of everybody in the group, until every member has the newest one.
 //!
-//! A roster's *version* is the leader's *epoch*, which numbers its term, and the count of its changes in that term.
-//! Suppose that host a leads, and admits d. It sends d a `Welcome` with the whole roster, and b and c only the
-//! `Change`. If c misses that, the periodic comparison repairs it:
+//! A roster's *version* is the leader's epoch, and the count of its changes in that epoch. Suppose that host a leads,
+//! and admits d. It sends d a `Welcome` with the whole roster, and b and c only the `Change`. If c misses that, the
+//! periodic comparison repairs it:
 //!
 //! ```text
 //! c -> b   Have(4)   Once a second, each peer shows its version to a random other.
@@ -11,17 +11,12 @@
 //! b -> c   Roster
 //! ```
 //!
-//! The same messages let two groups find each other after a partition. They also get peers *cleared*: a peer is sent no
-//! content until it has shown a roster with all *bans*, the decisions to remove a member (see `clearance`). A
-//! *register* holds such decisions. Each roster has one, and each peer also keeps a *known* register with all that it
-//! has heard of.
+//! The same messages let two groups find each other after a partition. They also get peers cleared: a peer is sent no
+//! content until it has shown a roster with all decisions to ban a member (see `clearance`). Each roster has a register
+//! of such decisions, and each peer also keeps a *known* register with all that it has heard of.
 //!
 //! A group is *large* if this peer reaches more than [`FANOUT`] others. Whatever each member sends to all others costs
 //! the square of the group's size, so several rules here are more sparing then.
-//!
-//! A *newcomer* is a peer that is not admitted yet. The *partners* are the peers that are both in the roster and in
-//! reach. A *run* is one start of a member's process, and the *history* is the replicated log with the messages that
-//! wait for it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};

@@ -1,17 +1,16 @@
 //! Decides what a peer does until it is a member: ask to join, found a group, or give up.
 //!
-//! A *newcomer* starts with *seeds*, the addresses to join through. Suppose that host c has the seeds a and b:
+//! Suppose that host c starts with the addresses of a and b as its seeds:
 //!
-//! - If it reaches a member, it gets the *roster*, the leader's list of the group, which names the leader. It asks that
-//!   leader for admission every heartbeat, until it is refused or gets the *welcome*, which admits it and brings the
-//!   latest messages.
+//! - If it reaches a member, it gets the roster of members, which names the leader. It asks that leader for admission
+//!   every heartbeat, until it is refused or gets the welcome, which admits it and brings the latest messages.
 //! - If a and b are newcomers too, as when all three start together, they wait [`GO_ALONE_AFTER`] for a group to show
 //!   itself. Then the [first of them](Precedence) founds it, and the others join. Those that may only join are passed
 //!   over.
 //! - If it reaches nobody, it gives up after the join timeout. It does not found a group, because a mistyped address
 //!   would then silently make a second one.
-//! - But if c is *returning*, with a *history*, the log of an earlier membership, on its disk, it goes on alone.
-//!   Otherwise the first host to come back after a power cut could not start.
+//! - But if c is *returning*, with the log of an earlier membership on its disk, it goes on alone. Otherwise the first
+//!   host to come back after a power cut could not start.
 //!
 //! A newcomer may also know *fallbacks*: other members of the group that it, or the member at a seed, was in before. It
 //! dials them once every seed has failed, so c gets in although a and b are dead. A peer without any seed was the first
@@ -20,8 +19,8 @@
 //! The join timeout is meant to catch a group that does not answer. So it starts again whenever there is a sign that
 //! the group is merely slow. This module sends nothing itself: the caller carries out each [`Step`].
 //!
-//! Names are unique in a group. Members share them with *users*, or *guests*, who run no member and chat through one,
-//! in a browser or by its *gateway* port.
+//! Names are unique in a group. Members share them with users and guests, who run no member and chat through one, in a
+//! browser or by its gateway port.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};

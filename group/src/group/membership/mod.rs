@@ -1,23 +1,21 @@
 //! Takes this peer through a group: it joins or founds one, takes part, perhaps leads, and leaves.
 //!
-//! The *roster* is the leader's list of everybody in the group. Suppose that host a leads, and host c starts with the
-//! address of b:
+//! The leader keeps the roster of everybody in the group. Suppose that host a leads, and host c starts with the address
+//! of b:
 //!
-//! 1. As a *newcomer*, c gets the roster from b, learns from it that a leads, and sends `Join` to a (`joining`).
+//! 1. As a newcomer, c gets the roster from b, learns from it that a leads, and sends `Join` to a (`joining`).
 //! 2. Host a enters c into the roster, sends the change to b, and sends c a `Welcome` with the whole roster and the
 //!    latest messages (`exchange`). In a large group it first waits for more newcomers (`applicants`).
-//! 3. As a member, c keeps its copy of the roster up to date. If it is elected, it takes the roster over for its
-//!    *epoch*, its term as the leader.
+//! 3. As a member, c keeps its copy of the roster up to date. If it is elected, it takes the roster over for its own
+//!    epoch.
 //! 4. When c is stopped, it gives up its vote and the lead before it goes (`departure`).
 //!
-//! The roster also carries the *decisions* to *ban* a removed peer or to let it back in, and a peer gets no content
-//! until it is *cleared* by showing that it knows all bans (`clearance`). This file holds the stage that this peer is
-//! in, and passes each input to the part that handles it in that stage.
+//! The roster also carries the decisions to ban a removed peer or to let it back in, and a peer gets no content until
+//! it is cleared by showing that it knows all bans (`clearance`). This file holds the stage that this peer is in, and
+//! passes each input to the part that handles it in that stage.
 //!
-//! The election goes by *rank*: the highest priority leads, and among equals the one that joined first (`seniority`).
-//! The *history* is the replicated log of messages, which the *voters* among the members confirm by Paxos. Groups that
-//! were founded or continued apart have different histories, and one gives way when they meet. A *run* is one lifetime
-//! of a peer's process, and the *register* is the list of decisions.
+//! The highest priority leads, and among equals the one that joined first (`seniority`). Groups that were founded or
+//! continued apart have logs of different histories, and one gives way when they meet.
 
 mod applicants;
 mod clearance;
@@ -376,7 +374,7 @@ impl Membership {
 
     /// Handles the leader's refusal of this newcomer's name, which ends the attempt unless the name is rightly its own.
     /// That is so if this peer has been a member before, and no other member has the name. The name may be held by a
-    /// user, who chats through a member's *gateway* without being a member, and must not be able to keep a host out.
+    /// user, who chats through a member's gateway without being a member, and must not be able to keep a host out.
     pub(super) fn handle_refused(&mut self, refusal: NameRefusal, members: &Members, cx: &mut Context) {
         let Stage::Joining(joining) = &mut self.stage else { return };
         if refusal == NameRefusal::InUse && joining.insists_on(members.name()) {
@@ -402,7 +400,7 @@ impl Membership {
             return false;
         }
         let me = members.me().id;
-        // A *home* is a member's entry in the roster. A welcome without one for this peer does not admit it.
+        // A welcome whose roster has no entry for this peer does not admit it.
         let Some(home) = roster.home(me) else { return false };
         if !roster.is_sound() {
             return false;

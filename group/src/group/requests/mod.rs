@@ -1,8 +1,7 @@
 //! Asks the leader for something, and goes on asking through changes of leader until there is an answer.
 //!
-//! Only the leader can rename a *user* (somebody who chats through a member), remove a member or run a *program's
-//! request*: a [`Request::Named`], for which the application has registered a handler. Suppose that member b sends such
-//! a request to the leader a:
+//! Only the leader can rename a user, remove a member or run a *program's request*: a [`Request::Named`], for which the
+//! application has registered a handler. Suppose that member b sends such a request to the leader a:
 //!
 //! - Normally a runs it and answers (`serving.rs`). b gives the answer to its application (`outcome.rs`).
 //! - If the link breaks, b asks again under the same number. a recognises the number, and does not run the request a

@@ -4,9 +4,8 @@
 //! result of its own type for each kind, under the number that it gave the request. If Ana asks for a new name under
 //! the number 7, she gets `Output::Renamed(7, ..)`, whether the leader agrees, objects or never answers.
 //!
-//! A *named* request runs a handler that the application has registered at the leader. `Allow` lets a removed
-//! (*barred*) peer back in, and `Calc` evaluates an arithmetic expression. A `Roster` is the leader's list of members,
-//! and an *epoch* is one leader's term.
+//! A *named* request runs a handler that the application has registered at the leader. `Allow` lets a removed peer back
+//! in, and `Calc` evaluates an arithmetic expression.
 
 use crate::error::{AllowError, CalcError, LeaderError, RemoveError, RequestError, UserRefusal};
 use crate::group::output::Output;

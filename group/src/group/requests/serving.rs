@@ -55,7 +55,7 @@ pub(crate) fn serve(
         Request::Members => members.present().map(Response::Members),
         // A repeated request for the same name changes nothing, so its response need not be cached.
         Request::Rename { user, name } => {
-            // A user chats through a member, its *home*. Since that is the sender, a member can rename only its own.
+            // The sender counts as the user's home, so a member can rename only the users who chat through it.
             admission::rename(members, UserId { home: asked.from, user: *user }, name, cx).map(Response::Renamed)
         }
         Request::Remove(name) => remove(asked.from, name, members, cx),
@@ -88,9 +88,9 @@ pub(crate) fn answer(done: Done) -> Response {
 
 /// Removes a member for good, unless that could leave the group unable to confirm anything.
 fn remove(sender: PeerId, name: &Name, members: &mut Members, cx: &mut Context) -> Option<Response> {
-    // A new leader takes charge of the log by collecting Paxos promises from the *voters*, the members that count
-    // towards a quorum, and is then *established*. It may need the promise of the very member which is to go, such as
-    // its predecessor, and a removal would cut the link to it.
+    // A new leader takes charge of the log by collecting Paxos promises from the voters, and is then established. It
+    // may need the promise of the very member which is to go, such as its predecessor, and a removal would cut the link
+    // to it.
     let is_collecting_promises = cx.timeline.has_quorum() && cx.timeline.history().log().established().is_none();
     if is_collecting_promises {
         return Some(Response::Done(Err(Unserved::NoQuorum)));

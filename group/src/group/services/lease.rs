@@ -1,12 +1,9 @@
 //! The methods of [`Group`] by which an application keeps its work in step with the lease, and passes the lead on.
 //!
-//! The *lease* is the leader's permission to work, and the application holds a *guard* for as long as it works under
-//! it. Suppose that a runs a job, and the operator wants b to lead. If b began at once, the job would run twice for a
-//! moment. So [`Group::step_down`] only begins a *handover*: a waits until [`Group::handle_guards`] reports that its
-//! last guard is gone, releases the lease in the log, and then yields to b. A lease is identified by its *ballot*, the
-//! log's number for a leader's term, which also serves as the fencing token.
-//!
-//! Members are preferred as leader by their *rank*: the highest priority first, and then the one that joined first.
+//! The application holds a guard for as long as it works under the leader's lease. Suppose that a runs a job, and the
+//! operator wants b to lead. If b began at once, the job would run twice for a moment. So [`Group::step_down`] only
+//! begins a handover: a waits until [`Group::handle_guards`] reports that its last guard is gone, releases the lease in
+//! the log, and then yields to b. A lease is identified by the leader's ballot, which also serves as the fencing token.
 //!
 //! The rules themselves are in `crate::lease` and in `layers::handover`.
 
@@ -67,7 +64,6 @@ impl Group {
     /// Returns the reachable member with this name, or without a name the reachable one of the highest rank.
     fn successor(&self, name: Option<&str>) -> Result<PeerId, StepDownError> {
         let members = &self.engine.members;
-        // The *partners* are the other members in reach, and the *roster* is the leader's list of all members.
         let is_partner = |peer: &PeerId| members.partners().contains(peer);
         let Some(name) = name else {
             let ranks = self.roster().map(|member| member.rank).filter(|rank| is_partner(&rank.peer));

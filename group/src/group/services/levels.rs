@@ -1,14 +1,14 @@
-//! The methods of [`Group`] that show and raise its *level*, the version of the rules by which members read the log.
+//! The methods of [`Group`] that show and raise its level, the version of the rules by which members read the log.
 //!
 //! Members are upgraded one at a time. If a new rule changed what an entry means, a and b on the new release would
 //! compute other results than c on the old one, and might run a job twice. So new rules apply only after the level of
-//! the group has risen. A group with *fixed voters* reaches level 3 by itself. A higher one shuts older programs out for
+//! the group has risen. A group with fixed voters reaches level 3 by itself. A higher one shuts older programs out for
 //! good, so this module checks first that nobody would be left behind. Any other group rises to level 4 once that is
 //! [wanted](Group::want_level_4).
 //!
-//! A member is *bound* to a level once it has asked for it, or has stored the entry that raises it. From then on it
-//! deals only with peers that understand that level. Any leader that meets a bound member appends that entry, so an
-//! upgrade that has begun always completes. Decision 24 in `docs/decisions` has the alternatives.
+//! A member is bound to a level once it has asked for it, or has stored the entry that raises it. From then on it deals
+//! only with peers that understand that level. Any leader that meets a bound member appends that entry, so an upgrade
+//! that has begun always completes. Decision 24 in `docs/decisions` has the alternatives.
 
 use std::time::Instant;
 

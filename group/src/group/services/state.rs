@@ -1,18 +1,13 @@
 //! The methods of [`Group`] for replicated state: writing to it, reading it safely, and trimming the log behind it.
 //!
-//! Every member builds the same *state machine* by applying the same entries in the same order. It is either the
-//! program's own, or the built-in *keyspace* behind locks. An entry by the leader, called a *note*, records which one
-//! the group has.
+//! Every member builds the same state machine by applying the same entries in the same order. It is either the
+//! program's own, or the built-in keyspace behind locks. The leader notes in the log which one the group has.
 //!
 //! - Suppose that Ana writes a key at a, and Ben then reads it at b, which lags. So that he still sees her write, b
-//!   asks the leader for a *barrier*, the index that its state must reach before it answers. This is Raft's read index.
+//!   asks the leader for a barrier, the index that its state must reach before it answers. This is Raft's read index.
 //! - The log cannot grow for ever, but after a restart a member needs every entry since its state was last saved. So
 //!   the application reports each save with [`Group::handle_state`], and [`Group::expire`] gives up only entries that
 //!   it covers.
-//!
-//! The group's *level* is the version of the rules by which all members read the log. *Voters* are the members that
-//! count towards a quorum, and only a group with a fixed number of them has an *initial configuration*, the list of its
-//! founders.
 
 use history::MessageId;
 

@@ -1,17 +1,13 @@
 //! The methods of [`Group`] that change the number of fixed voters.
 //!
 //! Suppose that a has run a service alone, and the operator wants three voters. Founding a new group would start the
-//! fencing tokens again. Instead, b and c join as *spares*, which keep the history but do not vote, and
+//! fencing tokens again. Instead, b and c join as spares, which keep the history but do not vote, and
 //! [`Group::set_voters`] puts a request into the log. Whoever leads then moves to the new voters in one step. This
 //! module only decides whether the request may be made (decision 27 in `docs/decisions`).
 //!
-//! Growing from one voter has a danger of its own. If a has no *seed*, an address of another member to join through,
-//! then after the loss of its disk it would found a second, empty group, and hold a lease beside the real leader. So
-//! the group grows only if its founder and its voter are known to have a seed.
-//!
-//! *Voters* are the members that count towards a quorum. A group's *initial configuration* lists its founders, and its
-//! *level* is the version of the rules by which members read the log. The *fold* is the state that the confirmed
-//! entries add up to.
+//! Growing from one voter has a danger of its own. If a has no seed that leads to another member, then after the loss
+//! of its disk it would found a second, empty group, and hold a lease beside the real leader. So the group grows only
+//! if its founder and its voter are known to have a seed.
 
 use history::MessageId;
 use overlay::PeerId;
@@ -128,7 +124,7 @@ impl Group {
     fn absent_founder(&self) -> Option<Name> {
         let &[founder] = self.initial_config()?.founders() else { return None };
         let is_here = founder == self.me().id || self.engine.members.peers().reaches(founder);
-        // The *register* records who last had each name, and which peers are removed (*barred*).
+        // The register knows who last had each name, and which peers are removed.
         let may_return = self.register().is_last_holder(founder) && !self.register().is_barred(founder);
         if !is_here && may_return { Some(self.name_of(founder)) } else { None }
     }

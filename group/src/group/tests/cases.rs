@@ -386,7 +386,7 @@ fn a_kept_line_that_waits_for_another_is_shown_once_when_its_peer_founds_a_group
     let bob = net.start("bob", 0, &[id]);
     net.start_from(Some(Restored { pool: vec![line], ..Restored::default() }), next_run, &[bob]);
     net.run(500);
-    // In one moment the line need not wait any longer, and no group has shown itself.
+    // In one moment the message need not wait any longer, and no group has shown itself.
     net.minds.get_mut(&id).unwrap().paused = true;
     net.run(7_000);
     net.minds.get_mut(&id).unwrap().paused = false;

@@ -2,8 +2,8 @@
 //!
 //! A removal must hold even if some members missed it, and must never hit somebody else of the same name. On the
 //! simulated network of the parent module, the tests remove and allow peers while others are away or cut off, and then
-//! bring everybody together. They check whom each member *bars*, which means that it refuses their links, and who
-//! learns that it is expelled.
+//! bring everybody together. They check whom each member bars, which means that it refuses their links, and who learns
+//! that it is expelled.
 
 use super::users::user;
 use super::*;

@@ -26,19 +26,19 @@ fn run(peer: PeerId) -> Author {
     Author::new(peer.uuid(), 1)
 }
 
-/// Returns a private line in the session of a sender.
+/// Returns a private message in the session of a sender.
 fn private(sender: PeerId, number: u64, from: PeerId, to: PeerId) -> Message {
     let id = MessageId { session: run(sender).private_session(), number };
     Message::Private(PrivateLine { id, from, to, sent_at: Timestamp::default(), text: "psst".into() })
 }
 
-/// Returns a line with this author in any session.
+/// Returns a record with this author in any session.
 fn line(session: Session, author: Option<Author>, body: &Body) -> LogRecord {
     let (id, body) = (MessageId { session, number: 0 }, overlay::encode(body).unwrap().into());
     LogRecord { id, lamport: 5, after: None, heads: Vec::new(), body, author }
 }
 
-/// Changes the lines that a leader's message adds to the log. Returns true if there are any.
+/// Changes the records that a leader's message adds to the log. Returns true if there are any.
 fn with_entries(frame: &mut Bytes, change: impl Fn(&mut LogRecord)) -> bool {
     let Ok(Incoming::Message(message)) = read_frame(frame.clone()) else { return false };
     let Message::Log(mut log) = *message else { return false };
@@ -148,7 +148,7 @@ fn a_private_line_is_from_whoever_sent_it_whatever_it_says() {
 fn a_private_line_does_not_take_the_place_of_one_that_another_sends() {
     let mut net = Net::new();
     let ids = net.founder_and(&["bob", "carol"]);
-    // Carol uses the id that Bob's first private line has.
+    // Carol uses the id that Bob's first private message has.
     net.hand_in(ids[0], ids[2], private(ids[1], 0, ids[2], ids[0]).to_frame().unwrap());
     net.hand_in(ids[0], ids[1], private(ids[1], 0, ids[1], ids[0]).to_frame().unwrap());
     assert_eq!(net.privates(ids[0]), [(ids[1], "bob".into())]);
@@ -195,7 +195,7 @@ fn a_leader_cannot_put_a_line_in_the_name_of_another_into_the_history() {
     let forged = line(run(ids[1]).session(), Some(run(ids[0])), &text("I resign"));
     net.run(5_000);
     net.say(ids[0], "Hi");
-    // This leader's own table refuses the line, so it puts the line into its messages.
+    // This leader's own table refuses the record, so it puts the record into its messages.
     let changed = net
         .in_flight
         .iter_mut()

@@ -1,4 +1,4 @@
-//! Tests *users*, who chat through the gateway of a member, their *host*, without being members.
+//! Tests users, who chat through the gateway of a member without being members.
 //!
 //! The tests admit and drop users on the simulated network of the parent module, send messages for them, and kill hosts
 //! or leaders meanwhile. They check that names stay unique, that private messages arrive once, and what each member is
@@ -260,7 +260,7 @@ fn a_private_line_reaches_a_user_from_a_peer_and_from_a_user_and_is_acknowledged
         _ => None,
     });
     assert_eq!(private.map(|private| (private.id, private.from_id)), Some((to_peer, user(1))));
-    // One client takes its line. The other is gone.
+    // One client takes its message. The other is gone.
     for (direct, taken) in [(&directs[0], true), (&directs[1], false)] {
         net.minds.get_mut(&ids[1]).unwrap().group.handle_handed(direct.sender, direct.private.id, taken);
     }
@@ -418,7 +418,7 @@ fn what_a_user_did_not_take_before_it_left_is_undelivered_at_once() {
     let [to_dora, _] = ["dora", "emil"].map(|to| alice.msg(ids[0], to, "psst".into(), now).unwrap());
     net.run_outputs(ids[0]);
     net.run(50);
-    // Neither client took its line, and one client leaves.
+    // Neither client took its message, and one client leaves.
     net.drop_user(ids[1], user(1), Unreachable::Left);
     net.run(100);
     let outcomes = net.minds[&ids[0]].outputs.iter().filter_map(|output| match output {

@@ -1,6 +1,6 @@
 //! Measures whether the group is under steady load, in which case a newcomer gets a short welcome.
 //!
-//! The leader admits a newcomer with a *welcome*, which carries the last confirmed messages, up to 256 KiB of them.
+//! The leader admits a newcomer with a welcome, which carries the last confirmed messages, up to 256 KiB of them.
 //! Suppose that Ben joins over a thin link while a program floods the chat. He cannot ask to be sent less before he is
 //! a member, so the welcome competes with the live messages, and may miss his deadline for joining. A short one gets
 //! through. Nothing is lost by that, because his log fetches the same messages in any case.

@@ -1,9 +1,8 @@
 //! Sends fewer and fuller messages to the followers while a leader writes many entries in a row.
 //!
-//! The leader sends each new entry to the *voters*, the members that count towards a quorum, in an `Accept`. When a
-//! quorum has stored it, a `Beat` tells them the new *commit index*, the number of confirmed entries. So if a program
-//! at the leader sends a thousand chat messages a second, each follower wakes up to two thousand times, and waking is
-//! what costs the time (`docs/decisions/029-fewer-wake-ups.md`).
+//! The leader sends each new entry to the voters in an `Accept`. When a quorum has stored it, a `Beat` tells them the
+//! new commit index. So if a program at the leader sends a thousand chat messages a second, each follower wakes up to
+//! two thousand times, and waking is what costs the time (`docs/decisions/029-fewer-wake-ups.md`).
 //!
 //! A *stream* is a long run of `Accept`s, a few milliseconds apart, with nothing but the leader's own entries. During a
 //! stream, two things are held back:
@@ -155,7 +154,7 @@ impl Coalescing {
 
     /// Counts an `Accept` towards the run, or starts again from zero if any of its entries is not this member's own.
     fn extend_run(&mut self, entries: &Entries<PeerId>, now: Instant) {
-        // A *piece* is a batch of one author's entries (*lines*), or an entry of the log itself, which is nobody's own.
+        // A *piece* is a batch of one author's records, or an entry of the log itself, which is nobody's own.
         let is_own = entries.pieces().all(|piece| piece.records().is_some_and(|lines| lines.session() == self.session));
         self.run_length = if is_own { self.run_length.saturating_add(1) } else { 0 };
         self.run_ends_at = now + MAX_GAP;

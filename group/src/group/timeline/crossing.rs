@@ -1,14 +1,14 @@
 //! Keeps unconfirmed writes from crossing into another history when the pool sends or receives them.
 //!
-//! The *pool* spreads the entries, or *lines*, that are not confirmed yet. Suppose that host a is cut off with the line
-//! `put x 1` in its pool. Meanwhile b and c *take over*: they begin a new *history*, a branch of the replicated log,
-//! without a, and there set x to 2. When a returns, its chat should still be confirmed, but its `put` would overwrite
-//! the newer value.
+//! The pool spreads the records that authors have sent, until the log confirms them. Suppose that host a is cut off
+//! with the record `put x 1` in its pool. Meanwhile b and c take over without a, which begins a new branch of the
+//! replicated log, or history, and there set x to 2. When a returns, its chat should still be confirmed, but its `put`
+//! would overwrite the newer value.
 //!
-//! So in a group with *fixed voters*, which is one founded with `--voters`, every line but chat counts as a *write*,
-//! and passes only between members of the same history. It cannot simply be left out, because an author's lines are
-//! numbered without gaps, and the later ones would wait for it. Another history gets a *placeholder* instead: the
-//! line's number without its body, for which the leader there logs a *skip*, an entry that passes over that number.
+//! So in a group whose voters were fixed with `--voters`, every record but chat counts as a *write*, and passes only
+//! between members of the same history. It cannot simply be left out, because an author's records are numbered without
+//! gaps, and the later ones would wait for it. Another history gets a *placeholder* instead: the record's number
+//! without its body, for which the leader there logs a *skip*, an entry that passes over that number.
 //! `docs/decisions/036-placeholders.md` has the alternatives.
 //!
 //! | the peer is | a new batch with writes | a batch with writes that it asks for |
@@ -46,9 +46,9 @@ pub(super) fn send(
     }
 }
 
-/// Sends new lines to those of the `peers` that may have them. The others will notice the gap, and ask.
+/// Sends new records to those of the `peers` that may have them. The others will notice the gap, and ask.
 fn broadcast(lines: Batch, mut peers: Vec<PeerId>, history: &History<PeerId>, outbox: &mut Outbox) {
-    // The *withholding* knows which lines are writes, and what each peer may get of them.
+    // The *withholding* knows which records are writes, and what each peer may get of them.
     let withholding = history.withholding();
     if withholding.filter().has_writes(&lines) {
         peers.retain(|peer| withholding.sharing(*peer, history.log()) == Sharing::Writes);
@@ -56,7 +56,7 @@ fn broadcast(lines: Batch, mut peers: Vec<PeerId>, history: &History<PeerId>, ou
     outbox.multicast(peers, Message::Pool(PoolMessage::Records(lines)));
 }
 
-/// Returns what a peer may get of the lines that it has asked for.
+/// Returns what a peer may get of the records that it has asked for.
 fn shareable(lines: Batch, peer: PeerId, history: &History<PeerId>) -> Vec<Batch> {
     let filter = history.withholding().filter();
     let WriteFilter(is_chat) = filter;

@@ -1,22 +1,22 @@
-//! Tells the application of each line once, and of every change of its index.
+//! Tells the application of each record once, and of every change of its index.
 //!
-//! A *line* is an entry that an author has sent: a chat message, a vote or a program's own data. It first arrives in
-//! the *pool* of unconfirmed lines, and then the *log* gives it an index. When Ana writes to the group, Ben gets:
+//! A chat message, a vote or a program's own data first arrives in the pool as an unconfirmed record, and then the log
+//! gives it an index. When Ana writes to the group, Ben gets:
 //!
 //! 1. [`Event::Message`], as soon as the pool or the log has the message, whichever is first.
 //! 2. [`Event::Confirmed`] with the index, when the log has decided it.
 //! 3. Rarely, [`Event::Unconfirmed`]: two histories have met, and Ben's member has given up its own. The message
 //!    returns to the pool, and gets another `Confirmed` with its new index, but no second `Message`.
 //!
-//! When Ben joins, the leader's *welcome* brings him the last confirmed lines. He is shown these and the pool as
-//! *earlier* lines. His log then catches up to that point without showing any chat. `recent.rs` keeps track of this, by
-//! the log's *lineage*, which says to which history each index belongs.
+//! When Ben joins, the leader's welcome brings him the last confirmed records. He is shown these and the pool as
+//! *earlier* records. His log then catches up to that point without showing any chat. `recent.rs` keeps track of this,
+//! by the log's lineage, which says to which history each index belongs.
 //!
-//! A *history* is one branch of the log. A second one arises if members found a group apart, or go on without lost
-//! voters. A *run* is one lifetime of a process, and an author's lines are numbered within its *session*, which lasts
-//! for one run. A group with *fixed voters* is one founded with `--voters`. `Body::is_line` is true only for chat.
+//! A second history, or branch of the log, arises if members found a group apart, or go on without lost voters. An
+//! author's records are numbered within its session, which ends with its process. `Body::is_line` is true only for
+//! chat.
 //!
-//! This module also has the disk keep each line for as long as it is unconfirmed, so that it survives a restart.
+//! This module also has the disk keep each record for as long as it is unconfirmed, so that it survives a restart.
 
 use std::collections::BTreeSet;
 use std::time::Instant;
@@ -39,19 +39,19 @@ use crate::layer::{self, LayerInput};
 use crate::news::News;
 use crate::service::machine;
 
-/// What the application has been told of the lines.
+/// What the application has been told of the records.
 #[derive(Clone, Debug)]
 pub(super) struct Delivery {
     recent: Recent,
-    /// The lines that are owed a `Confirmed` even if they turn up in the earlier part of the log: those that were shown
-    /// as earlier ones without an index, and those that have lost their index.
+    /// The records that are owed a `Confirmed` even if they turn up in the earlier part of the log: those that were
+    /// shown as earlier ones without an index, and those that have lost their index.
     awaiting_index: BTreeSet<MessageId>,
     has_disk: bool,
-    /// The unconfirmed lines on the disk that must not survive a switch of history.
+    /// The unconfirmed records on the disk that must not survive a switch of history.
     pub(super) stored: StoredWrites,
 }
 
-/// Whether a line is from before this member joined or restarted.
+/// Whether a record is from before this member joined or restarted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Age {
     Earlier,
@@ -75,24 +75,24 @@ impl Delivery {
         self.has_disk
     }
 
-    /// Takes the lines that the last run left on the disk as unconfirmed, and reconciles them with the restored log.
+    /// Takes the records that the last run left on the disk as unconfirmed, and reconciles them with the restored log.
     pub(super) fn resume(&mut self, stored_lines: Vec<LogRecord>, history: &History<PeerId>, outbox: &mut Outbox) {
         let applied = history.log().applied();
         for record in stored_lines {
             let MessageId { session, number } = record.id;
             if number < applied.next(session) {
-                // The last run ended after the line was confirmed, but before it was deleted.
+                // The last run ended after the record was confirmed, but before it was deleted.
                 outbox.push(Output::Forget(session, number..number + 1));
             } else {
                 self.stored.note_kept(&record.into());
             }
         }
-        // Lines that the log has accepted but not decided need a copy outside it, since a leader may still cut them
+        // Records that the log has accepted but not decided need a copy outside it, since a leader may still cut them
         // off.
         history.log().undecided_records().for_each(|lines| self.store(lines.clone(), outbox));
     }
 
-    /// Shows the earlier lines: first the last confirmed ones, and then those in the pool.
+    /// Shows the earlier records: first the last confirmed ones, and then those in the pool.
     pub(super) fn deliver_earlier(&mut self, history: &History<PeerId>, outbox: &mut Outbox) {
         self.replay_annotations(history, outbox);
         let confirmed = self.recent.deliver();
@@ -100,7 +100,7 @@ impl Delivery {
             show(record, Age::Earlier, outbox);
             outbox.emit(Event::Confirmed { id: record.id, index: *index });
         }
-        // The group may have confirmed the pool's lines long ago, while this member was away. Its log will then bring
+        // The group may have confirmed the pool's records long ago, while this member was away. Its log will then bring
         // their indexes among the earlier entries, which are otherwise not reported.
         let confirmed_ids: BTreeSet<_> = confirmed.iter().map(|(_, record)| record.id).collect();
         for record in history.pool().records().filter(|record| !confirmed_ids.contains(&record.id)) {
@@ -109,14 +109,14 @@ impl Delivery {
         }
     }
 
-    /// Passes the annotations among the earlier lines to the layers above the group. An *annotation* is a line with the
-    /// metadata of the next one, such as what it replies to.
+    /// Passes the annotations among the earlier records to the layers above the group. Each has the metadata of the
+    /// next record, such as what it replies to.
     pub(super) fn replay_annotations(&self, history: &History<PeerId>, outbox: &mut Outbox) {
         let confirmed = self.recent.lines().into_iter().map(|(_, record)| record);
         confirmed.chain(history.pool().records()).for_each(|record| outbox.annotate(record.id, &record.body));
     }
 
-    /// Shows and stores the lines that have arrived in the pool, or reports those that never will.
+    /// Shows and stores the records that have arrived in the pool, or reports those that never will.
     pub(super) fn handle_pool_event(&mut self, event: history::Event, outbox: &mut Outbox) {
         match event {
             history::Event::Delivered(lines) => {
@@ -131,16 +131,16 @@ impl Delivery {
         }
     }
 
-    /// Reports the indexes of decided lines, and first shows those that did not come through the pool.
+    /// Reports the indexes of decided records, and first shows those that did not come through the pool.
     pub(super) fn confirm(&mut self, decided: &Decided, lineage: &Lineage<PeerId>, outbox: &mut Outbox) {
-        // A skip passes over a session's lines below `next`. They will never be confirmed, so their copies can go.
+        // A skip passes over a session's records below `next`. They will never be confirmed, so their copies can go.
         if let Piece::Other(entry) = &decided.piece
             && let Entry::Skip { session, next } = **entry
         {
             self.stored.forget_below(session, next, outbox);
         }
         let Some(lines) = decided.piece.records() else { return };
-        // A line can be in the log twice, and only its first index counts.
+        // A record can be in the log twice, and only its first index counts.
         if !decided.applies {
             return;
         }
@@ -155,8 +155,8 @@ impl Delivery {
         if let Some(unseen) = &decided.unseen {
             self.show_new(unseen, outbox);
         }
-        // In the usual case, one output confirms the whole batch, and no line needs to be looked at by itself. That
-        // will not do if a line may have to be struck off `awaiting_index`, or is of a kind with other events.
+        // In the usual case, one output confirms the whole batch, and no record needs to be looked at by itself. That
+        // will not do if a record may have to be struck off `awaiting_index`, or is of a kind with other events.
         let is_plain_chat = self.awaiting_index.is_empty() && lines.bodies().all(Body::is_line);
         if !is_plain_chat {
             self.confirm_one_by_one(decided.index, lines, Age::New, outbox);
@@ -181,21 +181,21 @@ impl Delivery {
         let Entry::Record(record) = entry else { return };
 
         // The application must not hear of the loss of an index that it was never told. It is told none for internal
-        // lines, such as votes and the commands for locks, or for annotations. After a restart it is told only some of
-        // those on the disk.
+        // records, such as votes and the commands for locks, or for annotations. After a restart it is told only some
+        // of those on the disk.
         let is_internal = is_step(&record.body) || record.body.starts_with(&machine::COMMAND);
         let has_events = !is_internal && layer::annotation(&record.body).is_none();
         if self.recent.was_shown(index) && has_events {
             self.unconfirm(record.id, index, outbox);
         }
-        // The line waits again. With fixed voters, anything but chat is stored as a placeholder without its body,
+        // The record waits again. With fixed voters, anything but chat is stored as a placeholder without its body,
         // because replaying an old write in the new history could overwrite a later one.
         let waiting = history.withholding().filter().withhold_record(record.clone());
         self.store(waiting.into(), outbox);
     }
 
-    /// Stores lines that the log had accepted and has now dropped. The disk may have had them only as part of the log,
-    /// and this member may be the last to have them.
+    /// Stores records that the log had accepted and has now dropped. The disk may have had them only as part of the
+    /// log, and this member may be the last to have them.
     pub(super) fn handle_dropped(&mut self, batches: Vec<Batch>, history: &History<PeerId>, outbox: &mut Outbox) {
         let applied = history.log().applied();
         for batch in batches {
@@ -213,7 +213,7 @@ impl Delivery {
         self.retract_after_install(history, outbox, now);
     }
 
-    /// Reports each of the decided lines from the index `first` on according to its kind.
+    /// Reports each of the decided records from the index `first` on according to its kind.
     fn confirm_one_by_one(&mut self, first: Index, lines: &Batch, age: Age, outbox: &mut Outbox) {
         // A program's entries in a row travel to the application as one output, as the messages of a batch do.
         let mut entries = Vec::new();
@@ -245,7 +245,7 @@ impl Delivery {
         }
     }
 
-    /// Keeps lines on the disk, if there is one, until they are confirmed.
+    /// Keeps records on the disk, if there is one, until they are confirmed.
     fn store(&mut self, lines: Batch, outbox: &mut Outbox) {
         if self.has_disk {
             self.stored.note_kept(&lines);
@@ -253,7 +253,7 @@ impl Delivery {
         }
     }
 
-    /// Reports that a line has lost its index, and makes sure that its next one is reported too.
+    /// Reports that a record has lost its index, and makes sure that its next one is reported too.
     fn unconfirm(&mut self, id: MessageId, was: Index, outbox: &mut Outbox) {
         self.awaiting_index.insert(id);
         outbox.emit(Event::Unconfirmed { id, was });
@@ -270,7 +270,8 @@ impl Delivery {
         for (was, record) in refuted.iter().filter(|(_, record)| Body::is_line(&record.body)) {
             self.unconfirm(record.id, *was, outbox);
         }
-        // The log may have passed such a line already, at another index. It will not report that again, so do it here.
+        // The log may have passed such a record already, at another index. It will not report that again, so do it
+        // here.
         let confirmed = Lookup::new(history, &self.recent).confirmed_from(Index::FIRST);
         let passed = confirmed.take_while(|(index, _)| index.number() <= reported);
         for (index, record) in passed.filter(|(_, record)| refuted.iter().any(|(_, line)| line.id == record.id)) {
@@ -282,8 +283,8 @@ impl Delivery {
         self.reoffer(refuted, history, outbox, now);
     }
 
-    /// Takes back the indexes of a history that the log has left in one jump, by installing a snapshot or beginning
-    /// anew. The log did not have those lines in memory any more, and so could not report them.
+    /// Takes back the indexes of a history that the log has left in one step, by installing a snapshot or beginning
+    /// anew. The log did not have those records in memory any more, and so could not report them.
     fn retract_after_install(&mut self, history: &mut History<PeerId>, outbox: &mut Outbox, now: Instant) {
         let log = history.log();
         let lost = self.recent.follow_log(log.lineage(), log.snapshot_installs(), log.first_in_memory() - 1);
@@ -295,8 +296,8 @@ impl Delivery {
         self.reoffer(lost, history, outbox, now);
     }
 
-    /// Returns lines that have lost their indexes to the pool and the disk, so that they are confirmed again. These are
-    /// only the last ones. A member with a disk offers the older ones from there, through `history::Salvage`.
+    /// Returns records that have lost their indexes to the pool and the disk, so that they are confirmed again. These
+    /// are only the last ones. A member with a disk offers the older ones from there, through `history::Salvage`.
     fn reoffer(
         &mut self,
         lost: Vec<(Index, LogRecord)>,
@@ -312,7 +313,7 @@ impl Delivery {
     }
 }
 
-/// Shows a line to the application if it is a chat message. Other lines have no event before they are confirmed.
+/// Shows a record to the application if it is a chat message. Other records have no event before they are confirmed.
 fn show(record: &LogRecord, age: Age, outbox: &mut Outbox) {
     if !Body::is_line(&record.body) {
         return;

@@ -1,12 +1,11 @@
 //! What the history of a member has to tell the other parts of its state machine.
 //!
-//! The *history* is the replicated log together with the entries that wait for a place in it. The *timeline*, the part
-//! that drives it, handles most of its events by itself. Some, however, concern the election or the state that is built
-//! from the log, such as the open proposals. It returns these as a [`TimelineEvent`], and the *engine*, which holds all
-//! parts, routes them. If the log decides Ana's vote, for example, the engine gets a [`Decided`], has the vote counted,
-//! and then gives the same value back to the timeline, which tells the application of any messages in it.
+//! The timeline drives the replicated log and the pool of entries that wait for an index in it, and handles most of
+//! their events by itself. Some, however, concern the election or the state that is built from the log, such as the
+//! open proposals. It returns these as a [`TimelineEvent`], and the engine, which holds all parts, routes them. If the
+//! log decides Ana's vote, for example, the engine gets a [`Decided`], has the vote counted, and then gives the same
+//! value back to the timeline, which tells the application of any messages in it.
 //!
-//! A *line* is an entry that an author has sent, such as a chat message or a vote. The log has entries of its own too.
 //! Logs can branch, for example if some members go on without the others. When two such histories meet, the group
 //! *prefers* one, and the other is given up.
 
@@ -20,11 +19,11 @@ use overlay::PeerId;
 #[derive(Clone, Debug)]
 #[expect(clippy::large_enum_variant, reason = "each event is handled at once and stored nowhere")]
 pub(crate) enum TimelineEvent {
-    /// This member has taken charge of the log. It proposes no lines before `History::lead` is called, so that its
+    /// This member has taken charge of the log. It proposes no records before `History::lead` is called, so that its
     /// notes on the present members can go into the log first. Otherwise a vote on a proposal could be counted against
     /// a stale list of members.
     Leads,
-    /// This peer sent a line in the name of another. The line was ignored.
+    /// This peer sent a record in the name of another. The record was ignored.
     Forged(PeerId),
     /// The group has decided some entries. They must be passed back to `Timeline::confirm`.
     Decided(Decided),
@@ -47,11 +46,11 @@ pub(crate) enum TimelineEvent {
 pub(crate) struct Decided {
     /// The index of the first entry.
     pub(crate) index: Index,
-    /// A batch of one author's lines, or a single entry of the log's own.
+    /// A batch of one author's records, or a single entry of the log's own.
     pub(crate) piece: Piece<PeerId>,
-    /// False for lines that have no effect, for example because they are in the log a second time.
+    /// False for records that have no effect, for example because they are in the log a second time.
     pub(crate) applies: bool,
-    /// The lines at the end of the batch that did not reach this member before the decision, and are yet to be shown.
+    /// The records at the end of the batch that did not reach this member before the decision, and are yet to be shown.
     pub(super) unseen: Option<Batch>,
 }
 

@@ -1,6 +1,6 @@
 //! The confirmed messages that a member lacks while it catches up, and which answers lack them too.
 //!
-//! A member that joins or returns gets the latest messages with the *welcome*, the leader's message that admits it, and
+//! A member that joins or returns gets the latest messages with the welcome, the leader's message that admits it, and
 //! its log then fetches the earlier ones in order. Until the two meet, its history has a *hole*:
 //!
 //! ```text

@@ -1,29 +1,27 @@
 //! Drives the history of one member, and turns what happens in it into events for the application.
 //!
-//! The `history` crate has two halves. Its *pool* spreads new entries to all members at once, and needs no quorum. Its
-//! *log* then *confirms* (or *decides*) each entry at an index, by consensus. So when Ana writes "hi", Ben first gets
-//! an [`Event::Message`], and a moment later an [`Event::Confirmed`] with the index. The code calls an entry that goes
-//! this way a *line*, whether it is a chat message, a vote or a program's own data.
+//! The `history` crate has two halves. Its pool spreads new entries to all members at once, and needs no quorum. Its
+//! log then confirms each entry at an index, by consensus. So when Ana writes "hi", Ben first gets an
+//! [`Event::Message`], and a moment later an [`Event::Confirmed`] with the index. An entry that goes this way is a
+//! record, whether it is a chat message, a vote or a program's own data.
 //!
 //! Two things complicate this:
 //!
-//! - A member that joins does not wait for its log. The leader's *welcome* brings it the last confirmed lines, which it
+//! - A member that joins does not wait for its log. The leader's welcome brings it the last confirmed records, which it
 //!   shows as *earlier* ones, and which it must not show again when its log reaches them.
-//! - Two histories can exist, for example after a *takeover*, in which some voters go on without the others. When they
-//!   meet, one side gives up its history. Its lines lose their indexes ([`Event::Unconfirmed`]), and return to the
-//!   pool. A log's *lineage* says to which history each of its indexes belongs.
+//! - Two histories can exist, for example after some voters have taken over without the others. When they meet, one
+//!   side gives up its history. Its records lose their indexes ([`Event::Unconfirmed`]), and return to the pool. A
+//!   log's *lineage* says to which history each of its indexes belongs.
 //!
-//! *Voters* are the members that count towards a quorum, and a group with *fixed voters* has a set number of them. A
-//! *run* is one lifetime of a member's process. An author's lines are numbered within its *session*, which lasts for
-//! one run.
+//! An author's records are numbered within its session, which ends with its process.
 //!
 //! [`Timeline`] owns the history, and routes its outputs:
 //!
 //! | to | through |
 //! | --- | --- |
-//! | the application | `delivery` for lines, with its memory in `recent` and `tail`; `quorum` for the quorum |
+//! | the application | `delivery` for records, with its memory in `recent` and `tail`; `quorum` for the quorum |
 //! | other members | `crossing` for the pool, `coalescing` for the log, `activity` for a welcome |
-//! | the disk | the method `flush` for the log, and `stored` for unconfirmed lines; `restore` reads both back |
+//! | the disk | the method `flush` for the log, and `stored` for unconfirmed records; `restore` reads both back |
 //! | the rest of the group's state machine | `event` |
 //! | queries | `query`, `listing` and `hole` |
 
@@ -82,20 +80,20 @@ const ENTRY_OVERHEAD: usize = 1024;
 /// The part of a [`Welcome`](crate::message::Welcome) that concerns the history.
 #[derive(Debug)]
 pub(super) struct WelcomedHistory {
-    /// Says which lines of each author are confirmed, so that the newcomer's pool neither fetches nor shows them.
+    /// Says which records of each author are confirmed, so that the newcomer's pool neither fetches nor shows them.
     pub(super) baseline: Baseline,
     /// The lineage of the leader's confirmed history.
     pub(super) lineage: Lineage<PeerId>,
     /// The length of that history.
     pub(super) decided: u64,
-    /// Its last lines.
+    /// Its last records.
     pub(super) recent: Vec<(Index, LogRecord)>,
 }
 
 /// The history of one member, and what its application has been told of it.
 #[derive(Clone, Debug)]
 pub(super) struct Timeline {
-    /// This run of the member, as the author of its lines.
+    /// This run of the member, as the author of its records.
     run: Author,
     history: History<PeerId>,
     delivery: Delivery,
@@ -113,7 +111,7 @@ pub(super) struct Timeline {
 }
 
 impl Timeline {
-    /// Creates an empty history, or restores one from the disk. Also returns the *fold*, the state that its entries add
+    /// Creates an empty history, or restores one from the disk. Also returns the fold, the state that its entries add
     /// up to, such as the open proposals.
     pub(super) fn new(settings: Settings, has_fixed_voters: bool, outbox: &mut Outbox, now: Instant) -> (Self, Fold) {
         let run = run_of(&settings.me);
@@ -143,7 +141,7 @@ impl Timeline {
         (timeline, fold)
     }
 
-    /// Returns this run of the member, as the author of its lines.
+    /// Returns this run of the member, as the author of its records.
     pub(super) fn run(&self) -> Author {
         self.run
     }
@@ -162,7 +160,7 @@ impl Timeline {
         self.delivery.has_disk()
     }
 
-    /// Returns a view for queries about the lines in memory.
+    /// Returns a view for queries about the records in memory.
     pub(super) fn lookup(&self) -> Lookup<'_> {
         Lookup::new(&self.history, self.delivery.recent())
     }
@@ -174,7 +172,7 @@ impl Timeline {
 
     // The quorum.
 
-    /// Returns true if enough voters are present to confirm lines.
+    /// Returns true if enough voters are present to confirm records.
     pub(super) fn has_quorum(&self) -> bool {
         self.quorum.is_held()
     }
@@ -222,15 +220,15 @@ impl Timeline {
         missing
     }
 
-    // New lines.
+    // New records.
 
-    /// Puts a line into the pool, from where it reaches all members and the log. The caller has checked its length.
+    /// Puts a record into the pool, from where it reaches all members and the log. The caller has checked its length.
     pub(super) fn say(&mut self, author: Author, body: &Body, now: Now) -> Result<MessageId, BacklogFull> {
         let body = overlay::encode(body).expect("a body of checked length is far shorter than a message may be");
         self.say_encoded(author, body.into(), now)
     }
 
-    /// Puts a message into the pool behind its *annotation*, a line with metadata such as what the message replies to.
+    /// Puts a message into the pool behind its annotation, a record with metadata such as what the message replies to.
     pub(super) fn say_annotated(
         &mut self,
         author: Author,
@@ -238,9 +236,9 @@ impl Timeline {
         body: &Body,
         now: Now,
     ) -> Result<MessageId, BacklogFull> {
-        // An annotation belongs to the next line of its session. If only the annotation fitted, it would attach itself
-        // to some later message. The pool takes a line as long as it has any bytes left, so the length of the message
-        // itself does not matter.
+        // An annotation belongs to the next record of its session. If only the annotation fitted, it would attach
+        // itself to some later message. The pool takes a record as long as it has any bytes left, so the length of the
+        // message itself does not matter.
         let (free_lines, free_bytes) = self.history.room();
         if free_lines < 2 || free_bytes <= annotation.len() + ENTRY_OVERHEAD {
             return Err(BacklogFull);
@@ -249,7 +247,7 @@ impl Timeline {
         self.say(author, body, now)
     }
 
-    /// Puts a line whose body is already encoded into the pool. The caller has checked its length.
+    /// Puts a record whose body is already encoded into the pool. The caller has checked its length.
     pub(super) fn say_encoded(&mut self, author: Author, body: Bytes, now: Now) -> Result<MessageId, BacklogFull> {
         match self.history.say_at(Some(author), body, now.wall.as_millis(), now.instant) {
             Ok(id) => Ok(id),
@@ -264,14 +262,14 @@ impl Timeline {
         self.history.erase(news, all, now);
     }
 
-    // Welcomes and earlier lines.
+    // Welcomes and earlier records.
 
     /// Returns the part of a newcomer's welcome that concerns the history.
     pub(super) fn welcome(&self, now: Instant) -> WelcomedHistory {
         let confirmed = self.lookup().confirmed_prefix();
         let mut recent = self.delivery.recent().lines_in(&confirmed);
-        // Lines that this member knows only from its own welcome may be back in its pool. If a short welcome left them
-        // out, the newcomer would pull them from there, and show them after later ones of the same author.
+        // Records that this member knows only from its own welcome may be back in its pool. If a short welcome left
+        // them out, the newcomer would pull them from there, and show them after later ones of the same author.
         if !self.lookup().is_catching_up() {
             self.activity.shorten(&mut recent, now);
         }
@@ -282,15 +280,15 @@ impl Timeline {
     /// Takes the part of the leader's welcome that concerns the history.
     pub(super) fn handle_welcome(&mut self, history: WelcomedHistory, outbox: &mut Outbox, now: Instant) {
         let WelcomedHistory { baseline, lineage, decided, mut recent } = history;
-        // These lines bypass the pool, where the author of every other line is checked.
+        // These records bypass the pool, where the author of every other record is checked.
         recent.retain(|(_, record)| record.is_authentic());
         let welcomed = Prefix { lineage, len: decided };
         if !self.is_of_own_history(&welcomed) {
             return;
         }
         self.history.adopt(baseline, now);
-        // The baseline may release lines that were waiting in the pool for their predecessors. Handling them before the
-        // admission makes them earlier lines.
+        // The baseline may release records that were waiting in the pool for their predecessors. Handling them before
+        // the admission makes them earlier records.
         while let Some(event) = self.history.poll_event() {
             match event {
                 HistoryEvent::Said(event) => self.delivery.handle_pool_event(event, outbox),
@@ -320,12 +318,12 @@ impl Timeline {
         log.lineage().agrees(&welcomed.lineage, compared_at)
     }
 
-    /// Shows the earlier lines: those from before this member joined, or from before its restart.
+    /// Shows the earlier records: those from before this member joined, or from before its restart.
     pub(super) fn deliver_earlier(&mut self, outbox: &mut Outbox) {
         self.delivery.deliver_earlier(&self.history, outbox);
     }
 
-    /// Notes lines that an earlier run has shown, and that have lost their indexes. They are not shown a second time.
+    /// Notes records that an earlier run has shown, and that have lost their indexes. They are not shown a second time.
     pub(super) fn note_shown(&mut self, lines: BTreeMap<Session, Range<u64>>) {
         self.delivery.recent_mut().note_shown(lines);
     }
@@ -377,12 +375,12 @@ impl Timeline {
             self.coalescing.push(transmit, now);
         }
         while let Some(mut transmit) = self.coalescing.poll_transmit(now) {
-            // Authors send their lines to everybody, so the log can usually send a compact message that only names
+            // Authors send their records to everybody, so the log can usually send a compact message that only names
             // them. Each `split_*` removes the receivers that it serves, and those that remain get the full message.
             if let Some((to, accept)) = self.history.split_accept(&mut transmit, now) {
                 outbox.multicast(to, Message::Compact(Box::new(accept)));
             }
-            // Members without a vote get the lines once they are decided, in a `Learn`.
+            // Members without a vote get the records once they are decided, in a `Learn`.
             if let Some((to, learn)) = self.history.split_catch_up_batch(&mut transmit, now) {
                 outbox.multicast(to, Message::Envelope(Envelope::CompactLearn(Box::new(learn))));
             }
@@ -394,8 +392,8 @@ impl Timeline {
     /// Does the work that is due.
     pub(super) fn handle_timeout(&mut self, now: Instant) {
         self.history.handle_timeout(now);
-        // If the log has not learnt the lines of the welcome in time, the leader may have died, and this member may be
-        // the last to have them. From its pool they reach the others, and are confirmed again.
+        // If the log has not learnt the records of the welcome in time, the leader may have died, and this member may
+        // be the last to have them. From its pool they reach the others, and are confirmed again.
         let overdue = self.delivery.recent_mut().poll_offer(self.history.log().decided(), now);
         self.history.take_back(overdue, now);
     }
@@ -447,7 +445,7 @@ impl Timeline {
         // decision may bring about.
         self.history.handle_quorum(self.quorum.is_held());
         // If these entries are of another history than the application knows, it must first hear that the old indexes
-        // are void. Otherwise it would have two lines at one index.
+        // are void. Otherwise it would have two records at one index.
         self.delivery.retract(decided.index.number() - 1, &mut self.history, outbox, now);
         self.delivery.recent_mut().handle_decided(decided.index, decided.last());
 
@@ -473,8 +471,8 @@ impl Timeline {
                 return Some(TimelineEvent::Undecided(index));
             }
             LogEvent::Dropped(batches) => self.delivery.handle_dropped(batches, &self.history, outbox),
-            // The log has installed a snapshot. The lines that it covers get no `Confirmed`, and the pool reports those
-            // that the application never saw as skipped.
+            // The log has installed a snapshot. The records that it covers get no `Confirmed`, and the pool reports
+            // those that the application never saw as skipped.
             LogEvent::Skipped { index, state } => {
                 self.missed_through = Some(index);
                 self.delivery.stored.forget_applied(self.history.log().applied(), outbox);

@@ -7,17 +7,16 @@
 //!   in the log         not fetched yet       from the welcome  in the pool
 //! ```
 //!
-//! The *log* has the confirmed entries that Ben's member has fetched so far. The leader's *welcome*, with which it was
-//! admitted, has brought the latest confirmed ones in advance. The *pool* has the unconfirmed ones, which come last.
-//! Once the log has caught up, the welcome plays no part any more. Until then there may be a [`Hole`] between the two.
+//! The log has the confirmed entries that Ben's member has fetched so far. The leader's welcome, with which it was
+//! admitted, has brought the latest confirmed ones in advance. The pool has the unconfirmed ones, which come last. Once
+//! the log has caught up, the welcome plays no part any more. Until then there may be a [`Hole`] between the two.
 //!
 //! The log drops old entries from memory. Several methods therefore return the first index in memory with their result,
 //! so that the caller can read what comes before it from the disk.
 //!
-//! Logs can branch into several *histories*, of which the group keeps one when they meet. A *lineage* says to which
-//! history each index of a log belongs, so two logs have the same entry at an index if their lineages *agree* there.
-//! Besides chat, the log has votes and the like, and the entries that *programs*, the applications that embed a member,
-//! append for their own use.
+//! Logs can branch into several histories, of which the group keeps one when they meet. A lineage says to which history
+//! each index of a log belongs, so two logs have the same entry at an index if their lineages *agree* there. Besides
+//! chat, the log has votes and the like, and the entries that programs append for their own use.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -1,12 +1,11 @@
 //! Tells the application when the group loses or regains its quorum, and which voters are missing.
 //!
-//! A *quorum* is enough *voters*, the members that take part in consensus, to confirm messages. If the voters are a, b
-//! and c, and b and c go down, a's application gets an [`Event::Quorum`] that names them, and another one when the
-//! quorum is back. The log decides whether there is a quorum. This module drops needless reports, and turns ids into
-//! names.
+//! If the voters are a, b and c, and b and c go down, a's application gets an [`Event::Quorum`] that names them, and
+//! another one when the quorum is back. The log decides whether there is a quorum. This module drops needless reports,
+//! and turns ids into names.
 //!
-//! People can go on chatting without a quorum, and their messages wait in the *pool* of unconfirmed ones. A search
-//! should find those, so this module also remembers which messages have had to wait.
+//! People can go on chatting without a quorum, and their messages wait in the pool of unconfirmed ones. A search should
+//! find those, so this module also remembers which messages have had to wait.
 
 use history::Pool;
 use overlay::PeerId;

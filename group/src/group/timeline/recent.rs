@@ -1,17 +1,18 @@
-//! Remembers the last confirmed lines, where that knowledge came from, and which of them the application has seen.
+//! Remembers the last confirmed records, such as chat messages, where that knowledge came from, and which of them the
+//! application has seen.
 //!
-//! A *line* is an entry that an author has sent, such as a chat message. Suppose that Ben joins a group with 1,500
-//! confirmed entries. The leader admits him with a *welcome* that has #1401 to #1500, and he is shown those at once, as
-//! *earlier* lines (`docs/decisions/007-welcome-lines.md`). Only then does his own log fetch the entries, from #1 on. A
-//! member that restarts begins likewise with the last lines on its disk. This memory answers three questions:
+//! Suppose that Ben joins a group with 1,500 confirmed entries. The leader admits him with a welcome that has #1401 to
+//! #1500, and he is shown those at once, as *earlier* records (`docs/decisions/007-welcome-lines.md`). Only then does
+//! his own log fetch the entries, from #1 on. A member that restarts begins likewise with the last records on its disk.
+//! This memory answers three questions:
 //!
-//! 1. **Has Ben seen this line?** When his log reaches #1401, he must not be shown it again.
+//! 1. **Has Ben seen this record?** When his log reaches #1401, he must not be shown it again.
 //! 2. **Is its index still true?** A group can give up its history for another, in which the same index has another
-//!    line. A *lineage* says to which history each index of a log belongs, so two logs have the same entry at an index
+//!    record. A lineage says to which history each index of a log belongs, so two logs have the same entry at an index
 //!    if their lineages *agree* there. If the lineage of Ben's log contradicts the welcome's, the welcome is *refuted*.
 //! 3. **What goes into the next welcome,** if Ben becomes the leader?
 //!
-//! A *run* is one lifetime of this member's process, and `restored` refers to what it found on its disk.
+//! In this file, `restored` refers to what this run of the member's process found on its disk.
 //!
 //! This module only keeps the facts. `delivery.rs` tells the application what follows from them.
 
@@ -24,8 +25,8 @@ use overlay::PeerId;
 
 use super::tail::{Confirmed, Source, Tail};
 
-/// How long a newcomer's log has to learn the lines of the welcome. After that, the members that had them may be gone,
-/// so the newcomer offers them to the others, to be confirmed again.
+/// How long a newcomer's log has to learn the records of the welcome. After that, the members that had them may be
+/// gone, so the newcomer offers them to the others, to be confirmed again.
 const OFFER_AFTER: Duration = Duration::from_secs(2);
 
 /// The confirmed part of a history: its first `len` entries.
@@ -38,19 +39,19 @@ pub(super) struct Prefix {
 /// What a member knows of the end of the confirmed history, apart from its log.
 #[derive(Clone, Debug)]
 pub(super) struct Recent {
-    /// The last confirmed lines, each marked as coming from the log or only from the welcome.
+    /// The last confirmed records, each marked as coming from the log or only from the welcome.
     tail: Tail,
-    /// The part of the history whose lines count as earlier ones. It is what the welcome covered, or else the disk.
+    /// The part of the history whose records count as earlier ones. It is what the welcome covered, or else the disk.
     welcomed: Prefix,
-    /// The lineage that the log had when it reported the lines in `tail`. The log itself may be a step ahead.
+    /// The lineage that the log had when it reported the records in `tail`. The log itself may be a step ahead.
     log_lineage: Lineage<PeerId>,
     /// The number of the log's installs that `follow_log` has handled.
     installs: u64,
-    /// The lines of the welcome. These are ids and not indexes, because a line stays shown when it loses its index.
+    /// The records of the welcome. These are ids and not indexes, because a record stays shown when it loses its index.
     welcome_ids: BTreeSet<MessageId>,
-    /// The numbers of each author's lines that an earlier run has shown, and that have since lost their indexes.
+    /// The numbers of each author's records that an earlier run has shown, and that have since lost their indexes.
     shown_by_earlier_run: BTreeMap<Session, Range<u64>>,
-    /// The time at which to offer those lines of the welcome that the log still lacks.
+    /// The time at which to offer those records of the welcome that the log still lacks.
     offer_at: Option<Instant>,
     /// The number of entries at the start of the log that were decided before this run.
     restored: u64,
@@ -78,7 +79,7 @@ impl Recent {
         }
     }
 
-    /// Replaces the last lines by those of the leader's welcome, unless this member already knows of later ones.
+    /// Replaces the last records by those of the leader's welcome, unless this member already knows of later ones.
     pub(super) fn adopt(&mut self, welcomed: Prefix, lines: Vec<(Index, LogRecord)>, now: Instant) {
         if welcomed.len < self.welcomed.len {
             return;
@@ -94,24 +95,24 @@ impl Recent {
         }
     }
 
-    /// Notes the lines that an earlier run has shown, and that have since lost their indexes.
+    /// Notes the records that an earlier run has shown, and that have since lost their indexes.
     pub(super) fn note_shown(&mut self, lines: BTreeMap<Session, Range<u64>>) {
         self.shown_by_earlier_run = lines;
     }
 
-    /// Returns the last confirmed lines, and notes that the application is being shown them as earlier ones.
+    /// Returns the last confirmed records, and notes that the application is being shown them as earlier ones.
     pub(super) fn deliver(&mut self) -> Vec<(Index, LogRecord)> {
         let is_restored = |line: &&Confirmed| line.source == Source::Log && line.index.number() <= self.restored;
         self.restored_shown_from = self.tail.iter().find(is_restored).map(|line| line.index);
         self.lines()
     }
 
-    /// Adds lines that the log has decided, the first of them at `index`.
+    /// Adds records that the log has decided, the first of them at `index`.
     pub(super) fn remember(&mut self, index: Index, lines: &Batch) {
         self.tail.extend(index, lines);
     }
 
-    /// Erases lines, so that no welcome has their text.
+    /// Erases records, so that no welcome has their text.
     pub(super) fn erase(&mut self, eraser: &dyn Eraser) {
         self.tail.erase(eraser);
     }
@@ -123,18 +124,18 @@ impl Recent {
         self.tail.mark_decided(last);
     }
 
-    /// Forgets the log's lines from an index on, because it has taken them back. That says nothing about the lines that
-    /// came only with the welcome, which may well be of the history that the log is switching to.
+    /// Forgets the log's records from an index on, because it has taken them back. That says nothing about the records
+    /// that came only with the welcome, which may well be of the history that the log is switching to.
     pub(super) fn handle_undecided(&mut self, index: Index) {
         self.tail.remove(|line| line.source == Source::Log && line.index >= index);
     }
 
-    /// Catches up with the state of the log. Returns the lines that have lost their indexes without any event of the
+    /// Catches up with the state of the log. Returns the records that have lost their indexes without any event of the
     /// log, the last first.
     ///
-    /// The log normally reports each index that it decides or takes back. An *install* is a jump without such events:
-    /// the log goes on from a snapshot, or begins anew in another history. `installs` counts those, and `skipped` is
-    /// the number of entries before the first one that the log has in memory.
+    /// The log normally reports each index that it decides or takes back. An install has no such events: the log goes
+    /// on from a snapshot, or begins anew in another history. `installs` counts those, and `skipped` is the number of
+    /// entries before the first one that the log has in memory.
     pub(super) fn follow_log(
         &mut self,
         lineage: &Lineage<PeerId>,
@@ -151,28 +152,28 @@ impl Recent {
         self.installs = installs;
         let former_lineage = std::mem::replace(&mut self.log_lineage, lineage.clone());
 
-        // A gap would follow the lines from before the jump, and a newcomer would be shown them as the latest. The same
-        // goes for the lines of the welcome if the jump leads beyond its end.
+        // A gap would follow the records from before the install, and a newcomer would be shown them as the latest. The
+        // same goes for the records of the welcome if the install leads beyond its end.
         let mut forgotten = self.tail.remove(|line| line.source == Source::Log);
         if self.welcomed.len < skipped {
             self.tail.remove(|line| line.index.number() <= skipped);
         }
-        // Where the history is still the same, a forgotten line keeps its index.
+        // Where the history is still the same, a forgotten record keeps its index.
         forgotten.retain(|(index, _)| !former_lineage.agrees(lineage, index.number()));
         forgotten
     }
 
-    /// Forgets the part of a refuted welcome that a log of this lineage does not share. Returns the forgotten lines,
+    /// Forgets the part of a refuted welcome that a log of this lineage does not share. Returns the forgotten records,
     /// the last first.
     pub(super) fn forget_welcome(&mut self, lineage: &Lineage<PeerId>) -> Vec<(Index, LogRecord)> {
         let welcomed = &mut self.welcomed;
-        // From the fork on, the log's lines are not those that the application has seen, so they count as new.
+        // From the fork on, the log's records are not those that the application has seen, so they count as new.
         welcomed.len = welcomed.len.min(welcomed.lineage.shared(lineage));
         let is_shared = |line: &Confirmed| welcomed.lineage.agrees(lineage, line.index.number());
         self.tail.remove(|line| line.source == Source::Welcome && !is_shared(line))
     }
 
-    /// Returns the lines of the welcome that a log of `decided` entries still lacks when its time is up, the last
+    /// Returns the records of the welcome that a log of `decided` entries still lacks when its time is up, the last
     /// first. They are returned only once.
     pub(super) fn poll_offer(&mut self, decided: u64, now: Instant) -> Vec<LogRecord> {
         if self.offer_at.is_none_or(|at| now < at) {
@@ -186,15 +187,15 @@ impl Recent {
         self.offer_at
     }
 
-    /// Returns the last confirmed lines.
+    /// Returns the last confirmed records.
     pub(super) fn lines(&self) -> Vec<(Index, LogRecord)> {
         self.tail.iter().map(|line| (line.index, line.record.clone())).collect()
     }
 
-    /// Returns those of the last confirmed lines that lie within a prefix, for a welcome that describes that prefix.
+    /// Returns those of the last confirmed records that lie within a prefix, for a welcome that describes that prefix.
     ///
     /// The log may have just switched histories, and its events may not have reached this memory yet. A newcomer that
-    /// got the old lines under the new lineage would never find them refuted, and would confirm them at two indexes.
+    /// got the old records under the new lineage would never find them refuted, and would confirm them at two indexes.
     pub(super) fn lines_in(&self, prefix: &Prefix) -> Vec<(Index, LogRecord)> {
         let is_within = |line: &&Confirmed| {
             let lineage = match line.source {
@@ -206,7 +207,7 @@ impl Recent {
         self.tail.iter().filter(is_within).map(|line| (line.index, line.record.clone())).collect()
     }
 
-    /// Returns the lines of the welcome that a log of `decided` entries does not have yet.
+    /// Returns the records of the welcome that a log of `decided` entries does not have yet.
     pub(super) fn ahead_of_log(&self, decided: u64) -> impl DoubleEndedIterator<Item = (Index, &LogRecord)> {
         let is_ahead = move |line: &&Confirmed| line.source == Source::Welcome && line.index.number() > decided;
         self.tail.iter().filter(is_ahead).map(|line| (line.index, &line.record))
@@ -229,13 +230,13 @@ impl Recent {
         common_len > 0 && !self.welcomed.lineage.agrees(lineage, common_len)
     }
 
-    /// Returns true if the line at an index, in a log of this lineage, counts as an earlier one. The index alone does
+    /// Returns true if the record at an index, in a log of this lineage, counts as an earlier one. The index alone does
     /// not tell, because the group may have given up the welcome's history before this member's log got there.
     pub(super) fn is_earlier(&self, index: Index, lineage: &Lineage<PeerId>) -> bool {
         index.number() <= self.welcomed.len && self.welcomed.lineage.agrees(lineage, index.number())
     }
 
-    /// Returns true if a line was shown with the welcome or by an earlier run. It is then not shown as a new one when
+    /// Returns true if a record was shown with the welcome or by an earlier run. It is then not shown as a new one when
     /// it arrives in some other way.
     pub(super) fn was_delivered(&self, id: MessageId) -> bool {
         self.welcome_ids.contains(&id)
@@ -243,7 +244,7 @@ impl Recent {
     }
 
     /// Returns true if the application must hear when the log takes back an index: this run has decided that index, or
-    /// has shown its line from the disk.
+    /// has shown its record from the disk.
     pub(super) fn was_shown(&self, index: Index) -> bool {
         index.number() > self.restored || self.restored_shown_from.is_some_and(|first| first <= index)
     }

@@ -1,17 +1,17 @@
 //! Tracks the unconfirmed writes on the disk, so that a restart cannot carry them into another history.
 //!
-//! A member stores its unconfirmed entries, or *lines*, and proposes them again after a restart. Suppose that host a
-//! has stored `put x 1`, and then gives up its *history*, its branch of the replicated log, for one in which x has
-//! since become 2. If a restarted, the old `put` would overwrite the newer value. So in a group with *fixed voters*,
-//! one founded with `--voters`, every line but chat counts as a *write*, and when the log switches histories, each
-//! stored write is replaced by a *placeholder*: its number without its body (`docs/decisions/036-placeholders.md`).
+//! A member stores its unconfirmed records, and proposes them again after a restart. Suppose that host a has stored
+//! `put x 1`, and then gives up its history, its branch of the replicated log, for one in which x has since become 2.
+//! If a restarted, the old `put` would overwrite the newer value. So in a group whose voters were fixed with
+//! `--voters`, every record but chat counts as a *write*, and when the log switches histories, each stored write is
+//! replaced by a placeholder: its number without its body (`docs/decisions/036-placeholders.md`).
 //!
-//! That needs a list of the stored writes, which this module keeps in memory. The pool of unconfirmed lines cannot
-//! supply it, because the pool also drops lines that only the leader knows to be confirmed, while they are still
+//! That needs a list of the stored writes, which this module keeps in memory. The pool of unconfirmed records cannot
+//! supply it, because the pool also drops records that only the leader knows to be confirmed, while they are still
 //! stored.
 //!
-//! A line is identified by its *session*, which is one run of its author, and its number in that session. The numbers
-//! have no gaps, and a line waits for those before it. That is why a write cannot simply be deleted.
+//! A record is identified by its session, which is one run of its author, and its number in that session. The numbers
+//! have no gaps, and a record waits for those before it. That is why a write cannot simply be deleted.
 
 use std::collections::BTreeMap;
 
@@ -41,7 +41,7 @@ struct Span {
 }
 
 impl StoredWrites {
-    /// Notes that the disk has these unconfirmed lines.
+    /// Notes that the disk has these unconfirmed records.
     pub(super) fn note_kept(&mut self, lines: &Batch) {
         if !lines.bodies().all(is_chat) {
             let span = Span { session: lines.session(), end: lines.numbers().end, start: lines.numbers().start };
@@ -49,13 +49,13 @@ impl StoredWrites {
         }
     }
 
-    /// Notes that these lines are confirmed. The caller deletes them from the disk.
+    /// Notes that these records are confirmed. The caller deletes them from the disk.
     pub(super) fn note_confirmed(&mut self, lines: &Batch) {
         self.remove_below(lines.session(), lines.numbers().end);
     }
 
-    /// Deletes a session's lines below `next` from the disk, as far as they are in tracked batches, because the log has
-    /// skipped them. They will never be confirmed, which is what deletes other lines.
+    /// Deletes a session's records below `next` from the disk, as far as they are in tracked batches, because the log
+    /// has skipped them. They will never be confirmed, which is what deletes other records.
     pub(super) fn forget_below(&mut self, session: Session, next: u64, outbox: &mut Outbox) {
         let spans = self.batches.range(Span { session, end: 0, start: 0 }..).map(|(span, _)| span);
         for span in spans.take_while(|span| span.session == session).filter(|span| span.start < next) {
@@ -65,7 +65,7 @@ impl StoredWrites {
     }
 
     /// Deletes the batches that a newly installed snapshot covers, since no confirmation will come for them. `applied`
-    /// has the number of the next line that the log expects of each session.
+    /// has the number of the next record that the log expects of each session.
     pub(super) fn forget_applied(&mut self, applied: &Applied, outbox: &mut Outbox) {
         self.batches.retain(|span, _| {
             let is_covered = span.end <= applied.next(span.session);
@@ -88,10 +88,10 @@ impl StoredWrites {
         let filter = history.withholding().filter();
         let applied = history.log().applied();
         for batch in self.batches.values() {
-            // A line that the new log has already passed cannot take effect again.
+            // A record that the new log has already passed cannot take effect again.
             let Some(waiting) = batch.numbered(applied.next(batch.session())..u64::MAX) else { continue };
             if filter.has_writes(&waiting) {
-                // Storing a line replaces the one with the same id.
+                // Storing a record replaces the one with the same id.
                 for lines in filter.withhold(&waiting) {
                     // The chat beside the writes may have been erased on the disk since.
                     history.erase_unconfirmed(lines).for_each(|lines| outbox.push(Output::Keep(lines)));

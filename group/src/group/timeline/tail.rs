@@ -1,7 +1,7 @@
 //! A bounded list of the last confirmed entries, which a newcomer is shown when it joins.
 //!
 //! When Ben joins, fetching the log may take seconds, and his chat should not look empty meanwhile. So the leader
-//! admits him with a *welcome* that carries this list (`docs/decisions/007-welcome-lines.md`). Every member keeps one,
+//! admits him with a welcome that carries this list (`docs/decisions/007-welcome-lines.md`). Every member keeps one,
 //! since any may become the leader. Ben's own list starts as a copy of the welcome, and so has entries that his log
 //! still lacks. Each entry therefore records its [`Source`].
 

@@ -5,18 +5,17 @@
 //! (`docs/decisions/008-proposals-in-the-log.md`). Suppose that Ana proposes to meet at noon:
 //!
 //! 1. [`Voting::propose`] sends the proposal on its way into the log. Ana's request is answered once it is confirmed.
-//! 2. The leader appends a [note](notes), an entry of its own, with the *electors*, who are the members of that moment.
+//! 2. The leader appends a [note](notes), an entry of its own, with the electors, who are the members of that moment.
 //! 3. Every member announces the proposal to its application, and Ben answers through [`Voting::vote`].
 //! 4. Every member announces each change, up to the outcome.
 //!
-//! The computing is done by the [`Fold`], the state that results from applying the confirmed (*decided*) entries in
-//! order. It also holds all else that follows from the log, such as the record of past leaders and of their leases, so
-//! other parts get at those through [`Voting`].
+//! The computing is done by the [`Fold`], the state that results from applying the confirmed entries in order. It also
+//! holds all else that follows from the log, such as the record of past leaders and of their leases, so other parts get
+//! at those through [`Voting`].
 //!
-//! An outcome is final only within one *history*, a sequence of confirmed entries. A second one begins if members found
-//! the group separately, or if a person lets a minority take over. When two histories meet, the log of the losing side
-//! takes entries back, and a proposal may be decided anew. The application is then also told which outcome it had heard
-//! before.
+//! An outcome is final only within one history of the log. A second one begins if members found the group separately,
+//! or if a person lets a minority take over. When two histories meet, the log of the losing side takes entries back,
+//! and a proposal may be decided anew. The application is then also told which outcome it had heard before.
 
 mod notes;
 
@@ -154,7 +153,7 @@ impl Voting {
         if !self.fold.proposals().has_room() {
             return cx.outbox.push(Output::Proposed(request, Err(ProposeError::TooMany)));
         }
-        // The entry's author is this member's *run*, its present process. `say` fails if too many entries wait for
+        // The entry's author is the present run of this member's process. `say` fails if too many entries wait for
         // confirmation.
         let body = Body::Open { name: members.name().clone(), sent_at: cx.now.wall, text };
         match cx.timeline.say(cx.timeline.run(), &body, cx.now) {

@@ -1,17 +1,17 @@
 //! The *notes* that a leader adds to the log, so that all members agree on proposals and on the record of leaders.
 //!
-//! A *proposal* is a question to which all members must consent, and each member computes its outcome from the log
-//! alone. But the log knows neither who the members are nor what time it is, and members see both differently. So the
-//! leader writes its own view into the log. Suppose that Ana proposes something to Ben and Cy:
+//! All members must consent to a proposal, and each member computes its outcome from the log alone. But the log knows
+//! neither who the members are nor what time it is, and members see both differently. So the leader writes its own view
+//! into the log. Suppose that Ana proposes something to Ben and Cy:
 //!
-//! - The leader notes the *electors*, who are the members of that moment: Ana, Ben and Cy.
+//! - The leader notes the electors, who are the members of that moment: Ana, Ben and Cy.
 //! - If Cy leaves or somebody joins before all have consented, it notes that change, which ends the proposal.
 //! - If the proposal is still open after a day, it notes that it has expired.
 //!
 //! A new leader also notes that it leads and why, so that every member shows the same reason.
 //!
 //! A note may be lost with its leader. So whoever leads works out what the confirmed log lacks, and appends that once
-//! under each *ballot*, the number of one attempt to lead the log. A note that ends up there twice does no harm.
+//! under each of its ballots. A note that ends up there twice does no harm.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;

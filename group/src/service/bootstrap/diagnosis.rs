@@ -1,16 +1,15 @@
 //! Works out why a member has not got into a group with fixed voters, so that its operator can be told.
 //!
-//! Suppose that hosts a, b and c are to found a group of three voters. Each has *seeds*, the addresses given with
-//! `--leader`, and must *vote* itself on disk to the same three founders. The *initial configuration*, the list of
-//! their ids, is *sealed* once all have done so, and only then does the group exist ([`super`] has the protocol).
+//! Suppose that hosts a, b and c are to found a group of three voters. Each has the seeds given with `--leader`, and
+//! must store a bootstrap vote for the same three founders. That initial configuration is sealed once all have done so,
+//! and only then does the group exist ([`super`] has the protocol).
 //!
 //! Until then, a would wait in silence. If c is merely not up yet, waiting is right. If c was started with `--voters
 //! 5`, waiting will never help, and a should give up. This module tells such cases apart. It changes no state.
 //!
-//! A member's *bootstrap state* is what it tells the others about itself, and `reports` has those of the peers in
-//! reach. It is *blank* if it has neither a bootstrap vote nor a *history*, which is a group's log. It is *unfixed* if
-//! its history is that of an ordinary group, whose number of voters follows its members. A peer *offers* its sealed
-//! initial configuration to blank members.
+//! `reports` has the bootstrap states that the peers in reach have told. A member is blank if it has neither a
+//! bootstrap vote nor the history of a group. It is *unfixed* if its history is that of an ordinary group, whose number
+//! of voters follows its members. A peer *offers* its sealed initial configuration to blank members.
 
 use std::collections::BTreeSet;
 

@@ -1,10 +1,9 @@
 //! A model checker for the founding of a group with three fixed voters, which shows that at most one group is founded.
 //!
-//! Hosts a, b and c start *blank*, and each lists the addresses of all three. Each *votes* itself on disk to a
-//! *initial configuration*, the ids of the three founders, and *seals* that once it has heard the same vote from the
-//! other two. A member's *bootstrap state* is how far it has come: blank, voted or sealed. The danger is that a's disk
-//! is wiped, so that it comes back blank under a new id, and seals a second initial configuration with the help of
-//! outdated messages.
+//! Hosts a, b and c start blank, and each lists the addresses of all three. Each stores a bootstrap vote for an initial
+//! configuration with the ids of the three, and seals that once it has heard the same vote from the other two. So a
+//! member's bootstrap state goes from blank to voted to sealed. The danger is that a's disk is wiped, so that it comes
+//! back blank under a new id, and seals a second initial configuration with the help of outdated messages.
 //!
 //! The state is only what each disk holds and has ever held. The model has no network. Instead, a step gives the
 //! production [`Bootstrap`] any view that the past allows: for each address any id that has ever been there, and any

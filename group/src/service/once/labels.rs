@@ -1,11 +1,11 @@
 //! Keeps the texts of once-keys, and tracks which process is to report the end of each run.
 //!
-//! A *once-key* names one *run* of a job that must not run twice. When host a *claims* the key `backup-2026-12-29`, so
-//! that no other host runs it, the claim in the log has only the hash of that text. So a follows it with a *label*, an
-//! entry with the text itself, which lets Ana see a name in the list of runs.
+//! When host a claims the [once-key](super) `backup-2026-12-29`, so that no other host runs that job, the claim in the
+//! log has only the hash of that text. So a follows it with a *label*, an entry with the text itself, which lets Ana
+//! see a name in the list of runs.
 //!
 //! A run counts as lost once the process that claimed it is gone. But the command outlasts a restart of its member. The
-//! new process, which has another *session* id, then sends the label again, and thereby *adopts* the run.
+//! new process, which has another session id, then sends the label again, and thereby *adopts* the run.
 //!
 //! A label never decides who wins a claim. So older members may ignore it, and a snapshot may leave it out.
 

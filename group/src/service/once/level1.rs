@@ -1,10 +1,9 @@
 //! Decides who wins the claim of a once-key at level 1, the first version of a group's rules.
 //!
-//! A *once-key* names one *run* of a job that must not run twice, and a *claim* is a log entry that asks to run it. If
-//! hosts a and b both claim the key `backup-2026-12-29`, the first claim in the log wins, and only its host runs the
-//! job. The key stays on *record* for 30 days, or until it has to make room. All members must forget it at the same
-//! entry, so they cannot use their own clocks. They use the *group's time*, which follows the times written in the
-//! claims.
+//! A [once-key](super) keeps a job from running twice. If hosts a and b both claim the key `backup-2026-12-29`, the
+//! first claim in the log wins, and only its host runs the job. The key stays on record for 30 days, or until it has to
+//! make room. All members must forget it at the same entry, so they cannot use their own clocks. They use the *group's
+//! time*, which follows the times written in the claims.
 //!
 //! That time advances by at most a day for each claim, so that one claimant whose clock is a year ahead does not expire
 //! all keys at once. It never goes back. It therefore drifts from the real time after a quiet month, or under a clock

@@ -1,20 +1,20 @@
 //! Decides who wins the claim of a once-key from level 2 of a group's rules on, where keys age by the voters' clocks.
 //!
-//! A *once-key* names one *run* of a job that must not run twice, and a *claim* is a log entry that asks to run it. If
-//! hosts a and b both claim the key `backup-2026-12-29`, the first claim in the log wins, and only its host runs the
-//! job. The key stays on *record* for 30 days, or until 1,000 later keys push it out. Forgetting it too soon would let
-//! the job run twice, so no single clock is trusted with its age.
+//! A [once-key](super) keeps a job from running twice. If hosts a and b both claim the key `backup-2026-12-29`, the
+//! first claim in the log wins, and only its host runs the job. The key stays on record for 30 days, or until 1,000
+//! later keys push it out. Forgetting it too soon would let the job run twice, so no single clock is trusted with its
+//! age.
 //!
-//! A claimant first asks the *voters*, the members that confirm entries, for the time, and writes an *early* and a
-//! *late* one into its claim: both the median, or the middle two answers. A key is *born* at the late time, and expires
-//! by the early time of later claims. Suppose that only a and b answer, and that b's clock is a year ahead. The new key
-//! is then born next year, and the others age by a's clock. So one wrong clock can only make a key live longer.
+//! A claimant first asks the voters for the time, and writes an *early* and a *late* one into its claim: both the
+//! median, or the middle two answers. A key is *born* at the late time, and expires by the early time of later claims.
+//! Suppose that only a and b answer, and that b's clock is a year ahead. The new key is then born next year, and the
+//! others age by a's clock. So one wrong clock can only make a key live longer.
 //!
 //! Nothing else is remembered about time, so nothing stays wrong once the clocks are right. The next claim finds that
 //! key born in the future, and it is *reborn* at that claim's late time. The same happens to keys from level 1.
 //!
 //! At level 3, a key that is pushed out may stay in the [`reserve`], extra room that keeps a frequent job from pushing
-//! out the keys of a rare one. It goes by a key's *family*, a hash of its text without the digits. All members must
+//! out the keys of a rare one. It goes by a key's family, a hash of its text without the digits. All members must
 //! compute the same record from the log, so none of these rules can change without a new level
 //! (`docs/decisions/024-levels.md`).
 

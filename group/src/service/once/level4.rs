@@ -1,16 +1,16 @@
 //! Decides who wins the claim of a once-key at level 4 of a group's rules, where no key is forgotten while there is
 //! room.
 //!
-//! A *once-key* names one *run* of a job that must not run twice, and a *claim* is a log entry that asks to run it. The
-//! first claim in the log wins, and puts the key on *record*. The record must fit into a snapshot, so it has two limits:
+//! A [once-key](super) keeps a job from running twice. Of the hosts that claim it, the first in the log wins, and puts
+//! the key on record. The record must fit into a snapshot, so it has two limits:
 //!
 //! - Only some keys keep their *details*, which say who ran them. The others *shrink* to their hash, their family,
 //!   their time and their exit code. A shrunk key still stops every later claim.
 //! - Beyond [`MAX_KEYS`], a key is forgotten.
 //!
-//! Both times the largest *family*, the keys that differ only in their digits, gives up its oldest. Suppose that
-//! `poll-…` runs every minute, and `invoices-…` every month. The record fills within a week, and from then on each new
-//! `poll-…` key replaces an old one. The invoices are remembered for centuries.
+//! Both times the largest family, the keys that differ only in their digits, gives up its oldest. Suppose that `poll-…`
+//! runs every minute, and `invoices-…` every month. The record fills within a week, and from then on each new `poll-…`
+//! key replaces an old one. The invoices are remembered for centuries.
 //!
 //! Time matters only in that a key is not forgotten in its first hour, when a slower host's claim of it may still come.
 //! As at level 2, a key is *born* at the late time of its claim, and ages by the early time of later ones.

@@ -1,9 +1,9 @@
 //! Keeps what an operator wants to know about runs beyond their exit codes: how long each took, what a failed one last
 //! wrote, and when each recurring job last succeeded and failed.
 //!
-//! Suppose that the *run* of the once-key `backup-2026-12-29` fails on host a. Just before the entry that ends the run,
-//! a appends an [`Outcome`] with its duration and the end of its stderr. Ana can then read both at host b. The end
-//! itself dates the last failure of the key's *family*, all keys that differ only in their digits.
+//! Suppose that the run of the once-key `backup-2026-12-29` fails on host a. Just before the entry that ends the run, a
+//! appends an [`Outcome`] with its duration and the end of its stderr. Ana can then read both at host b. The end itself
+//! dates the last failure of the key's family, all keys that differ only in their digits.
 //!
 //! None of this decides who wins a claim. So older members may ignore an outcome, and a snapshot below level 4 leaves
 //! all of it out. A member that starts from such a snapshot recovers the families from the runs on record.

@@ -5,7 +5,7 @@
 //! again on the same day. So at level 3 of the group's rules, a key that is pushed out moves to a *reserve*.
 //!
 //! The reserve is limited too, and gives up the keys that are least likely to be claimed again. It judges by a key's
-//! *family*, which is its text without the digits: all `poll-…` keys are one family, and all `backup-…` keys another.
+//! family, which is its text without the digits: all `poll-…` keys are one family, and all `backup-…` keys another.
 //!
 //! These rules decide who wins a claim, so all members must apply the same ones, and changing them needs a new level.
 

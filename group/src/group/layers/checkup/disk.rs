@@ -1,13 +1,12 @@
 //! The disk's part in a member's checkup of its own fitness to lead.
 //!
 //! [`Disk`] tells from the durations of syncs whether a disk is fast, slow or hung. This module acts on that. It takes
-//! a member whose disk fails or hangs out of the quorum, writes the measurements into the member's *vitals*, which are
-//! its report to the others, and decides when to measure again.
+//! a member whose disk fails or hangs out of the quorum, writes the measurements into the vitals that the member
+//! reports to the others, and decides when to measure again.
 //!
 //! An idle disk says nothing about its speed. Suppose that a backup slows the storage that hosts a and b share, and the
 //! leader a looks for a successor. If b went by a fast sync from an hour ago, it would take the lead and be just as
-//! slow. So b asks its *driver*, the code that does its I/O, for a *probe*, a sync that is made only to be timed, and
-//! is *proven* once that was fast.
+//! slow. So b asks its driver for a *probe*, a sync that is made only to be timed, and is *proven* once that was fast.
 //!
 //! A sync *stalls* if it takes at least half of the group's timeout, and is slow in absolute terms too. A disk is
 //! unproven while its latest sync is a stall, but counts as slow only if it keeps stalling.

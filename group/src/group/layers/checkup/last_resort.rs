@@ -5,7 +5,7 @@
 //! could not join, although it could store the messages that the others have only in memory.
 //!
 //! So the member stands for election as a *last resort* while no other could lead. It then keeps the list of members,
-//! but never holds the *lease*, the leader's permission to work. It yields as soon as a better member is there.
+//! but never holds the lease, and so does no work. It yields as soon as a better member is there.
 
 use std::time::{Duration, Instant};
 

@@ -7,12 +7,11 @@
 //! 1. It *pings* the links that are under suspicion. A ping waits in the queue, and so measures its delay.
 //! 2. It calls this member *congested* if that cannot reach a quorum over prompt links, or if a voter that can do so
 //!    cannot reach this member promptly.
-//! 3. It runs a *trial*, a burst of data that the voters echo, before this member succeeds a congested leader. A thin
+//! 3. It runs a trial, a burst of data that the voters echo, before this member succeeds a congested leader. A thin
 //!    link looks just like a fast one while it is idle.
 //!
-//! [`Links`](crate::fitness::Links) does the measuring. The results go into this member's *vitals*, its report to the
-//! others, which is `self.own` below. `self.reports` has the vitals of the other members. A *voter* is a member that
-//! counts towards a quorum, and the *partners* are the other members in reach. A member *complains* of another by
+//! [`Links`](crate::fitness::Links) does the measuring. The results go into the vitals that this member reports to the
+//! others, `self.own` below. `self.reports` has the vitals of the other members. A member *complains* of another by
 //! listing the link to it as slow.
 
 use std::collections::BTreeSet;
@@ -114,7 +113,7 @@ impl Checkup {
 
     /// Takes the result of the last trial into this member's vitals, and begins another if one is needed. That is so
     /// for a voter that may succeed a congested leader, and for a former leader whose congestion has put it on
-    /// *probation*, the wait before it may displace a leader again.
+    /// probation, the wait before it may displace a leader again.
     pub(super) fn review_trial(&mut self, members: &Members, cx: &mut Context) {
         let now = cx.now.instant;
         let log = cx.timeline.history().log();

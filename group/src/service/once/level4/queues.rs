@@ -1,6 +1,6 @@
 //! Finds the oldest once-key of the largest family, without a pass over all keys.
 //!
-//! A *family* is the keys that differ only in their digits. Keys appear here only by their numbers, which rise with each
+//! A family is the keys that differ only in their digits. Keys appear here only by their numbers, which rise with each
 //! claim. Suppose that `poll-1`, `backup-1`, `poll-2`, `migrate-users` and `poll-3` have the numbers 0 to 4. The family
 //! `poll-` then has the queue 0, 2, 4. The two others are *singles*, and share the queue 1, 3. If each single counted
 //! as a small family, a flood of keys with random ids would cut every recurring job down to one key.
@@ -133,7 +133,7 @@ impl Families {
         }
     }
 
-    /// Returns the key at a place from the end of a queue. The newest is the first.
+    /// Returns the key at a position from the end of a queue. The newest is the first.
     pub(super) fn nth_newest(&self, queue: Queue, nth: usize) -> Option<u64> {
         let numbers = self.queues.get(queue)?;
         numbers.get(numbers.len().checked_sub(nth)?).copied()
