@@ -1,5 +1,12 @@
 //! The command `ack`, which takes the alerts of a message. Without a message, the member chooses an alert by the rules in
 //! [`member::board`].
+//!
+//! Monitoring systems post alerts to the chat, and one message may have several. To take an alert is to tell the others
+//! that one is dealing with it. Somebody who is paged at night types just `/ack`, or `/ack #52` for a certain message.
+//!
+//! The acknowledgement is itself a chat message, from which every member works out who has taken what. A reaction to
+//! the alert's message takes several of its alerts at once. If only some of them are meant, each gets a reply of its
+//! own. The answer names what was taken, and after a plain `ack` also what still needs somebody.
 
 use chat::alerting::strip_label;
 use folkmoot::text;

@@ -1,4 +1,9 @@
 //! How answers and errors name alerts, for scripts and for people.
+//!
+//! A command such as `ack` says which alert of a monitoring system it has taken, or why it has taken none, and which
+//! others are open. Scripts look for an alert's headline in that text, so they get the headline, all on one line. A
+//! person may be reading on a phone, and gets fewer alerts, each in its short form and on a line of its own. An
+//! [`AlertName`] has both forms, and the caller chooses one by its `Wording`.
 
 use std::fmt;
 

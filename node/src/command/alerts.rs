@@ -1,4 +1,12 @@
-//! The command `alerts`.
+//! The command `alerts`, which lists the open alerts of monitoring systems, and takes, gives back or closes one of
+//! them.
+//!
+//! For example, `alerts take 7f3a` tells the group that one is dealing with the alert whose id begins with these
+//! digits. There is no shared table to write to. Each action is a chat message that answers the alert's own, and every
+//! member derives the list of open alerts from the history.
+//!
+//! One message can hold several alerts, while a reaction concerns the whole message. So [`take_one()`] uses a reaction
+//! only where that covers just the one alert, and otherwise a reply that names it.
 
 use folkmoot::text::quote;
 use folkmoot::{MessageId, Node, Person, PostError, Reaction, RoomName, Speaker, User};

@@ -1,4 +1,9 @@
-//! The arguments of commands.
+//! The trait through which a command reads its arguments from any front end, and the types of those arguments.
+//!
+//! A program sends `{"do":"msg","to":"bob","text":"hi"}`, and a person types `@msg bob hi`. The command is defined only
+//! once: it asks [`Arguments`] for the name `to`, and then for the text `text`. The implementation for JSON looks each
+//! up by its field, while that for typed lines takes the next words. So a command must ask in the order in which people
+//! type.
 
 use std::fmt::Display;
 use std::path::PathBuf;
@@ -42,7 +47,7 @@ pub(crate) trait Arguments {
     /// Returns a number, or `None` without one.
     fn number(&mut self, field: &str) -> Result<Option<u64>, String>;
 
-    /// Returns a place in the history, or `None` without one.
+    /// Returns an index in the history, or `None` without one.
     fn place(&mut self, field: &str) -> Result<Option<Index>, String>;
 
     /// Returns the message that the command concerns.

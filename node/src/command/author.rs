@@ -1,4 +1,11 @@
-//! What the member or one of its users writes, and how a person's way of naming a message becomes its id.
+//! Carries out the commands that write or change a chat message: say, reply, edit, retract, react and acknowledge.
+//!
+//! An [`Author`] is the member itself, or a user who chats through it, such as a guest in a browser, together with the
+//! room in which they write. So each command is written once for both.
+//!
+//! The library knows messages by their ids, but a person types `@react #12 +1`, gives a short handle, or just
+//! `@retract` for their last message. [`Author::resolve()`] finds the id. A reply to a private message is sent
+//! privately too.
 
 use folkmoot::{Kept, KeptState, MessageId, MessageKey, Name, Node, Person, Post, Query, Speaker, Timestamp, User};
 

@@ -1,4 +1,12 @@
-//! Backups of a running member's data directory.
+//! Makes a backup inside a running member, for `folkmoot backup` to receive over the control socket.
+//!
+//! The history is a SQLite database that goes on changing. So a consistent copy is first written into a scratch folder
+//! of the data directory, opened, and deleted at once. The open file is then streamed, and its space is freed however
+//! the transfer ends.
+//!
+//! The backup must not harm the member. It runs on another thread, one at a time, and is refused if it would fill the
+//! disk. It is given up only if it makes no progress and the disk is known to have failed, since a slow disk is no
+//! reason to go without one.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};

@@ -1,4 +1,12 @@
 //! The errors of commands, each with its code for programs.
+//!
+//! Each operation of the library has an error type of its own. [`CommandError`] gathers them, and adds the refusals
+//! that arise in this program, so that every front end reports a failure in the same way. A person reads the sentence,
+//! such as "this member has no page: start it with --web PORT". A program also gets a stable code, here `no_page`, from
+//! `error/code.rs`.
+//!
+//! Where the library wraps one error in another, the conversions at the end unwrap it. So a text that is too long has
+//! the same code whether it was said, edited or sent with a file.
 
 mod code;
 

@@ -1,4 +1,11 @@
-//! The fields of replies whose form differs from that of their values.
+//! Serializers for the replies whose JSON has another shape than the Rust values behind them.
+//!
+//! `Reply` in `reply.rs` derives `Serialize`, and names these functions in `serialize_with`. For example, the reply to
+//! `leader` holds an `Option<Leader>`, but programs get flat fields such as `id`, `name` and `epoch`, whether or not
+//! somebody leads. [`of_leader()`] makes those.
+//!
+//! Serde passes all fields of a variant to its function. So some functions ignore arguments, which only the text for
+//! people needs.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,10 @@
 //! Finds a file by the start of its id, and saves or discards it.
+//!
+//! A file that somebody has shared is known by the hash of its content, which is too long to type. So `@fetch 3fa9` and
+//! `@discard 3fa9` take any start of it that matches only one file, as git does with commits.
+//!
+//! If the person names no path, the file is saved under the name that its sender gave it. That must not replace
+//! anything, so a [`Reservation`] first creates an empty file under a free variant of the name.
 
 use std::fs::{self, File};
 use std::io;

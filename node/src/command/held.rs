@@ -1,4 +1,11 @@
-//! The commands by which a client of the control socket holds a guard, a named lock or a run.
+//! Parses the commands with which a local program holds something for as long as its connection to the member lasts.
+//!
+//! It can hold the leader's permission to work (`lead`), a named lock (`lock`), or the right to the single run of a key
+//! (`once`). For example, a script sends `{"do":"lock","name":"db"}`, works once that is granted, and sends `release`.
+//!
+//! A connection can break while the work goes on, as when the member restarts. So several commands have a second form
+//! that names what an earlier connection was granted, by the lock's handle or by the run's key and claim.
+//! `control/held.rs` carries them all out.
 
 use std::time::Duration;
 

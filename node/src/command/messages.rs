@@ -1,4 +1,11 @@
-//! The commands about single messages and files.
+//! Carries out the commands that send a private message or a file, and those that read the chat's history.
+//!
+//! Each function calls the member's library, and turns the result into the reply that all front ends share. For
+//! example, [`history()`] answers `{"do":"history","from":812}` with as many messages as fit one page, and says so if
+//! this member has them only from a later index.
+//!
+//! [`msg()`] is for a recipient who is present. If the name belongs to an account that is away, it replaces the
+//! library's "unknown member" with an error that says how to make the message wait.
 
 use std::fs::{self, File};
 use std::io;

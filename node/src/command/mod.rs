@@ -4,6 +4,10 @@
 //!
 //! A front end reads the [`Arguments`] in its own form, runs the command as an [`Invocation`], and shows the
 //! [`Outcome`] in its own way.
+//!
+//! So `{"do":"nick","name":"rob"}` from a program and `@nick rob` from a person both become the same [`Command`], and
+//! are carried out by the same code. [`Command::dispatch()`] is the one exhaustive match over all commands. It calls
+//! the member directly where that is all there is to do, and otherwise the file for the command's subject.
 
 pub(crate) mod ack;
 mod aftermath;

@@ -1,24 +1,30 @@
 //! Pages of the history, cut to a size that fits the output (pure).
+//!
+//! A program may ask for 10,000 messages, each of which can be long. The reply is one line of JSON, and a member whose
+//! output buffer overflows leaves its group. So a page is limited in bytes too, and has `more` set if it was cut.
+//!
+//! It is cut at the end from which the reader goes on. Somebody who reads forwards from an index keeps the first
+//! messages, and somebody who asks for the latest keeps the last.
 
 use folkmoot::{Post, Posts, Query};
 
-/// The usual number of lines on a page.
+/// The usual number of messages on a page.
 pub(crate) const USUAL_LINES: usize = 20;
 
-/// The most lines on a page.
+/// The most messages on a page.
 pub(crate) const MAX_LINES: usize = 10_000;
 
 /// The most files in a list of them.
 pub(crate) const MAX_FILES: usize = 1000;
 
-/// The most text on one page, in bytes. With every character escaped, and the other fields of 10,000 lines, the output
-/// is less than ten times as long. So it fits the output's buffer.
+/// The most text on one page, in bytes. With every character escaped, and the other fields of 10,000 messages, the
+/// output is less than ten times as long. So it fits the output's buffer.
 pub(crate) const MAX_PAGE_BYTES: usize = 1 << 20;
 
 /// The most bytes that may wait in the output when a page follows them.
 pub(crate) const MAX_BEFORE_PAGE_BYTES: usize = 4 << 20;
 
-/// Keeps the first lines of a page, as many as fit. A reader goes on behind them.
+/// Keeps the first messages of a page, as many as fit. A reader goes on behind them.
 pub(crate) fn keep_first(mut page: Posts) -> Posts {
     let fitting = fitting(page.posts.iter());
     page.more |= fitting < page.posts.len();
@@ -26,7 +32,7 @@ pub(crate) fn keep_first(mut page: Posts) -> Posts {
     page
 }
 
-/// Keeps the last lines of a page, as many as fit.
+/// Keeps the last messages of a page, as many as fit.
 pub(crate) fn keep_last(mut page: Posts) -> Posts {
     let cut = page.posts.len() - fitting(page.posts.iter().rev());
     page.more |= cut > 0;
@@ -63,7 +69,7 @@ pub(crate) fn keep_last_hits(mut page: Posts, query: &Query) -> Posts {
     page
 }
 
-/// Counts the lines that fit on one page.
+/// Counts the messages that fit on one page.
 fn fitting<'a>(lines: impl Iterator<Item = &'a Post>) -> usize {
     let bytes = lines.scan(0, |bytes, post| {
         *bytes += post.line.message.text.len();

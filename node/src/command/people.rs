@@ -1,4 +1,12 @@
-//! The commands `person` and `web`.
+//! Carries out the commands `person` and `web`, which decide who may chat from a browser.
+//!
+//! `web` shows the guest URL, with which anybody can join as a plain guest, and `web new` replaces it. `person add ana`
+//! creates an account, which has a reserved name and a personal sign-in link. The other actions list, renew, confirm
+//! and remove accounts.
+//!
+//! The member makes the changes. This file turns its tokens into links and QR codes, and gathers what the reply must
+//! warn of. A token stands in the fragment of its link, which a browser does not send in requests. The page's address
+//! is looked up first, so that no token is issued that could not be shown.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,12 @@
 //! The command `remove`, which says what a removal has done and what it has left open.
+//!
+//! Banning an id rarely shuts a person out. Suppose that Ana removes Ben. He still has the group's secret, and could
+//! join under another id. He may also know the URL for guests and the URLs of webhooks, and his disk may hold the only
+//! copy of a shared file. Ana must not believe that she is done.
+//!
+//! So [`remove()`] has the member carry out the removal, closes the ways back that it can, and names each remaining one
+//! in the reply, with the command that closes it. The same command removes a guest, who has only a browser and no
+//! member. [`remove_as()`] is the narrower form for a moderator.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,11 @@
 //! The outcome of a command, as fields for programs and as text for people.
+//!
+//! A command can come from a program, a terminal or a browser, and all of them get the same [`Reply`]. For `leader`, a
+//! program reads its serialized fields, such as `"name":"ana"`, while [`shown()`] gives a person the sentence "ana
+//! leads since ...". Some commands get no sentence, because the person sees their effect in the chat anyway.
+//!
+//! The serialized form is a public interface. It has no tag, since the caller knows what it has asked. Fields that only
+//! the sentence needs are skipped, and `fields.rs` writes the variants whose JSON has another shape.
 
 use std::collections::BTreeMap;
 

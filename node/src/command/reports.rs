@@ -1,4 +1,11 @@
-//! The commands that report on the member and its group.
+//! Carries out the commands that report on a member and its group: `members`, `leader`, `status`, `runs` and `locks`.
+//!
+//! Each asks the member a few questions, and joins the answers into the reply that all front ends share. The group can
+//! change between two questions, which is why their order matters in places.
+//!
+//! `status` has three forms. The usual one says what this member knows. [`current_status()`] first catches up with a
+//! quorum, so that a backup or an export can tell whether it is complete. [`guest_status()`] is the reduced one for
+//! guests in a browser.
 
 use folkmoot::internal::RunDetails;
 use folkmoot::{Details, Finding, FindingKind, Level, Node, RunKey, RunName, Status};

@@ -1,4 +1,11 @@
 //! Who may run each command, and how the front ends have to treat it.
+//!
+//! Commands come from whoever runs the member, but also from its users, such as guests in a browser. A user may speak
+//! in their own name and ask questions, but must not, for example, remove a member. [`Permission`] says which is which.
+//!
+//! A front end must also know whether a command may run beside later ones. `@members` asks the leader, and should not
+//! hold up the next line, whereas two messages must keep their order. Both properties come from one exhaustive match,
+//! so the compiler demands a decision for each new command.
 
 use super::Command;
 use super::arguments::{PeopleCommand, RoomCommand, TakeoverRoute, Target};

@@ -1,4 +1,13 @@
-//! The lines that a person types, and their parser.
+//! Decides whether a line that a person types is a chat message or a command, and parses the command.
+//!
+//! `hello` goes to everyone, `@msg bob hello` only to Bob, and `@bob hello` is a public message that mentions him. A
+//! command may also begin with `/`, as in other chats, and a doubled sign makes the line a message.
+//!
+//! The costly mistake is to publish what was meant to be private, as with `@mgs bob the password` or `/dm bob ...`. So
+//! a line that begins with a sign and is neither a command nor a mention is refused with a hint, and nothing is sent.
+//! [`private_start()`] recognises the likely slips, even behind invisible characters or with a full-width sign.
+//!
+//! The commands themselves are defined in `table.rs`. [`Words`] hands them the typed words as their arguments.
 
 use std::path::PathBuf;
 
@@ -326,7 +335,7 @@ impl Arguments for Words<'_> {
     }
 
     fn place(&mut self, _: &str) -> Result<Option<Index>, String> {
-        // A person asks for the last lines.
+        // A person asks for the last messages.
         Ok(None)
     }
 

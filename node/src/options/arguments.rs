@@ -1,4 +1,11 @@
 //! The options of a member on the command line.
+//!
+//! [`Arguments`] is the parser for a command such as `folkmoot --name bob --leader localhost:8000`. Its doc comments
+//! are the text of `--help`. The subcommands that also start a member, such as `open` and `run --on-leader`, embed it.
+//!
+//! Options that belong together, such as those of the network, are in files of their own. [`Arguments::into_options()`]
+//! lets each such group apply itself to the member's settings. The name is left open, because a terminal may still ask
+//! for it.
 
 use std::path::PathBuf;
 

@@ -1,4 +1,11 @@
 //! The command line of commands that ask a running member, such as `folkmoot status`.
+//!
+//! Such a command does not join the group. It finds a member on this machine, with the help of `--member`, `--group` or
+//! `--control`, and sends it a request over a Unix socket. This file turns the arguments into an [`Asking`].
+//!
+//! Most parsers are generated from the table of commands, and yield only the fields of a JSON request. The four
+//! commands in [`Own`] read or write files on the caller's side, and so have typed options. [`Asking`] implements
+//! `StructOpt` by hand to join the two kinds.
 
 use std::ffi::OsString;
 use std::path::PathBuf;

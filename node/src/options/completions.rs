@@ -1,4 +1,10 @@
 //! `folkmoot completions SHELL`: a script that completes the commands and their options.
+//!
+//! Clap generates such a script from one tree of commands, but this program has several separate parsers. So
+//! [`Completions::script()`] assembles a tree from them, only for this purpose.
+//!
+//! The rest mends clap's output. It would offer placeholders such as `<PATH>` as words in bash, complete no file names
+//! after `--data-dir` in fish and zsh, and let zsh run parts of the help texts as commands.
 
 use structopt::StructOpt;
 use structopt::clap::{App, AppSettings, Shell};

@@ -1,4 +1,11 @@
 //! `--config FILE`. The command line wins over the file, and the file over the environment, as it does in a unit.
+//!
+//! The file has lines such as `FOLKMOOT_PORT=8000`. [`apply()`] merges them into a copy of the environment, from which
+//! the options are then read as usual. A command that only asks a member, such as `folkmoot status --config ops.env`,
+//! takes just the variables that say which member is meant.
+//!
+//! Inherited variables need care. A job gets `FOLKMOOT_CONTROL` from its own member, and if it names the file of
+//! another group, that socket would send its command to the wrong one.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;

@@ -1,4 +1,11 @@
 //! The options in the environment: `FOLKMOOT_JOIN_TIMEOUT` sets `--join-timeout`, unless the command line has it.
+//!
+//! Services and containers are configured through variables. There is no second list of options for them.
+//! [`complete()`] derives an option from each variable's name, and inserts it into the arguments, so that it is parsed
+//! and checked like a typed one. To learn whether an option exists and takes a value, it tries it on the parser.
+//!
+//! Not every variable with the prefix is meant as an option, because Kubernetes and the member itself set some. So an
+//! unknown one is no error, and a likely misspelling gets a [`warning()`].
 
 use std::ffi::{OsStr, OsString};
 

@@ -1,4 +1,11 @@
 //! The texts of clap in the form of this program: options in groups, and errors on one line.
+//!
+//! A member has dozens of options, which clap, the parser of the command line, prints as one list. So `-h` shows a
+//! short [`SUMMARY`] that is written by hand, and for `--help`, [`grouped()`] inserts headings such as `NETWORK:` into
+//! clap's text. That relies on the options appearing in the order of their declaration.
+//!
+//! Clap's errors take several lines, with the whole usage. Every other failure of this program is one line, so
+//! [`one_line()`] keeps the first paragraph and points to the help.
 
 use structopt::clap::AppSettings::{DeriveDisplayOrder, DisableVersion, StrictUtf8, UnifiedHelpMessage};
 use structopt::clap::{AppSettings, Error, ErrorKind};

@@ -1,4 +1,9 @@
 //! The command line of `folkmoot lock`.
+//!
+//! `folkmoot lock mail -- sync-mail` runs a command while no other host of the group holds the lock `mail`. The doc
+//! comments of [`LockArguments`] are its help. [`LockArguments::with()`] checks the name and the times by the library's
+//! own rules, so that a mistake shows before a member is asked, and describes the command as a job that is never
+//! restarted. `shell/lock.rs` carries it out.
 
 use std::time::Duration;
 

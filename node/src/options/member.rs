@@ -1,4 +1,11 @@
 //! The options of a member, once they are parsed.
+//!
+//! Parsing the command line does not settle everything. A terminal may still have to ask for the person's name, an
+//! invitation may still have to be pasted, and `folkmoot open` has yet to read its saved group.
+//!
+//! So [`Options`] holds the member's settings with a stand-in for the name, beside what is still open and what concerns
+//! only this process, such as its logs. [`Options::accept()`] adds an invitation, and [`Options::wanted()`] returns the
+//! settings with which the member starts.
 
 use std::env;
 use std::path::PathBuf;

@@ -1,4 +1,12 @@
 //! The command line. Only this folder names structopt.
+//!
+//! One program does three kinds of work. `folkmoot --name ana` runs a member of a group chat, `folkmoot status` asks a
+//! running member, and `folkmoot init` works by itself. They share few options, so [`parse()`] finds the command's word
+//! and hands the rest to that command's own parser. The result is a [`Parsed`], and nothing is started here.
+//!
+//! An option may also come from a variable, such as `FOLKMOOT_PORT`, or from the file of `--config`. The command line
+//! wins over the file, and the file over the environment. The file is merged into the environment, and the variables
+//! become further arguments, so that all three pass through the same checks.
 
 mod admission;
 mod arguments;

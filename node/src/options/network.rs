@@ -1,4 +1,8 @@
 //! The options that say where a member listens, whom it joins and how it detects failures.
+//!
+//! An example is `folkmoot --name bob --port 8001 --leader localhost:8000`. Despite its name, `--leader` is a seed: any
+//! member to join through. The doc comments of the fields are the program's help, and [`NetworkOptions::apply()`]
+//! copies what was given into the library's configuration, which has the defaults.
 
 use std::net::IpAddr;
 use std::time::Duration;

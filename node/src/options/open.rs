@@ -1,4 +1,11 @@
 //! The command line of `folkmoot open`: a member's options, with defaults that suit a laptop.
+//!
+//! `folkmoot open crew` should be all that a person has to type. So [`OpenArguments::into_options()`] derives the data
+//! directory and the ports from the group's name, listens on all addresses, and turns on the web page and discovery on
+//! the local network. Options that the person gives still win. Since the member can be reached from the network, a
+//! secret is required.
+//!
+//! The group's secret and the saved choices are not read here. `start/open/` adds them before the member starts.
 
 use std::net::Ipv4Addr;
 

@@ -1,4 +1,11 @@
 //! The options of the page for browsers.
+//!
+//! With `--web PORT`, a member serves the chat to browsers, along with health checks and metrics. The doc comments of
+//! the fields are the program's help. The methods turn the options into settings, and refuse those that contradict each
+//! other.
+//!
+//! The page listens on loopback whatever `--bind` says. Links between members are always encrypted, but HTTP is not, so
+//! another address needs either a certificate or an explicit `--insecure-web`.
 
 use std::net::{IpAddr, Ipv4Addr};
 use std::path::{Path, PathBuf};

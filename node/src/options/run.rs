@@ -1,4 +1,11 @@
 //! The command line of `folkmoot run`.
+//!
+//! The command has two forms. With `--on-leader`, it starts a member, and runs a [`Job`] for as long as that member
+//! leads. With `--once KEY`, it starts none, but asks a running member whether this host is the first to claim the key,
+//! which is a [`Once`].
+//!
+//! The two take different options, so each has its own parser, and [`HELP`] is written by hand to cover both. The
+//! command behind `--` is taken off before parsing, so that its options are never mistaken for this program's.
 
 use std::ffi::OsString;
 use std::str::FromStr;

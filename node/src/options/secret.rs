@@ -1,4 +1,9 @@
 //! The command line of `folkmoot secret`.
+//!
+//! A group's secret is the key that all members share, and lies in a file on each host. The file can hold several, so
+//! that a running group can change its secret without a moment in which two members have none in common: add the new
+//! one everywhere, then put it first, then drop the old one. Each step is a variant of [`SecretCommand`]. The doc
+//! comments are the program's help, and `shell/secret.rs` does the work.
 
 use std::path::PathBuf;
 

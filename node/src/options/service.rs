@@ -1,4 +1,9 @@
 //! The options of a member that services rely on.
+//!
+//! A group that only chats lets its voters follow whoever is there. One that runs a job on its leader, or hands out
+//! locks, must rather stop than split, and so is founded with a fixed number of voters, as in `--voters 3`. Most
+//! options here need that. [`ServiceOptions::apply()`] notes the first such option that was given, so that the error
+//! can name it. The doc comments of the fields are the program's help.
 
 use std::time::Duration;
 

@@ -1,4 +1,8 @@
 //! The command lines of `folkmoot init` and `folkmoot check`.
+//!
+//! Both prepare a group that runs as systemd services. `folkmoot init oncall alpha beta gamma` writes the secret and
+//! the settings for three hosts, and `folkmoot check` finds the mistakes in such settings. Neither starts a member. The
+//! doc comments of the fields are the help, and `shell/init.rs` and `shell/check/` do the work.
 
 use std::net::Ipv4Addr;
 use std::path::PathBuf;

@@ -1,4 +1,8 @@
 //! What the user may have meant by an unknown option or command.
+//!
+//! People mistype, and they also bring words from similar tools. Edit distance finds `--leader` for `--laeder`, but not
+//! for `--seed` or `--retry-join`, so there is a table of synonyms too. [`add()`] replaces the parser's error with one
+//! that asks "did you mean --leader?". It only suggests, and never runs the guess.
 
 use std::ffi::OsString;
 

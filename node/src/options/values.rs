@@ -1,4 +1,8 @@
-//! The values of options. An error has the value, and the right form.
+//! Parsers for the values of command-line options: ports, sizes, times, addresses and paths.
+//!
+//! Each error quotes the value and shows the right form, since it is all that the person gets to see. For example,
+//! `--leader 8000` is answered with "`8000` has no host: write HOST:PORT, such as localhost:8000". A value with two
+//! possible meanings is refused, and not guessed.
 
 use std::net::{IpAddr, Ipv6Addr, SocketAddr, ToSocketAddrs as _};
 use std::path::{Path, PathBuf};

@@ -1,4 +1,11 @@
 //! The codes by which programs tell the errors of commands apart.
+//!
+//! An error's sentence is for people, and may be reworded. A program looks at the code instead, which is a stable word
+//! such as `no_quorum`, `unknown_member` or `quota`. The codes are coarser than the library's errors: a lack of quorum
+//! is `no_quorum` whether it has stopped a vote, a removal or a claim.
+//!
+//! This file is the whole mapping, with one function for each of the library's error types. `left` means that the
+//! member is no longer in its group.
 
 use folkmoot::text::TextError;
 use folkmoot::{

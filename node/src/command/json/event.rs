@@ -1,4 +1,11 @@
-//! The lines for events, with the fields that the interface names.
+//! Turns a member's events into the lines of JSON that programs and browsers follow.
+//!
+//! For example, a message that gets its index in the history becomes a line with `"event":"confirmed"`, its `id` and
+//! its `index`. The names of the fields are a public interface. A reader gets [`ready()`] first, and [`bye()`] last.
+//!
+//! [`EventLines`] keeps a little state, because some lines depend on earlier events: the line that says that nobody
+//! leads has the last known epoch, and mentions are recognised by the names that people have at that moment. An event
+//! that needs somebody's attention, such as a failed disk, also yields an `error` line.
 
 use std::fmt::Display;
 use std::net::SocketAddr;

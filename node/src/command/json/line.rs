@@ -1,4 +1,9 @@
-//! The form of a line of output.
+//! Writes the envelope that all lines of JSON for programs share, whether they go to stdout, a socket or a browser.
+//!
+//! Every line begins with its kind and its time, as in `{"event":"reply","at":"...","ref":7,"name":"ana"}`, and its own
+//! fields follow at the same level. Answers arrive among the chat's events, and not always in the order of their
+//! commands. So each repeats the `ref` of its command, or has null there. An error has a stable `code` for the program,
+//! and a `message` for a person.
 
 use std::fmt::Display;
 

@@ -1,4 +1,12 @@
-//! A line of input: a command, and the wishes for its answer.
+//! Reads one line of JSON from a program as a command, and produces the line that answers it.
+//!
+//! In `{"do":"say","text":"hi","ref":7}`, the field `do` names the command, and `text` is its argument. The other
+//! fields are wishes for the answer: `ref` comes back in it, so that the program can match the two, `shown` asks for
+//! the text that a person would read, and `stored` delays it until the message would survive this member's death.
+//!
+//! Fields stay raw JSON until the command asks for them, so `ref` returns exactly as it was written, even with an
+//! error. Unknown fields are ignored, with one exception: `to` on a public command is refused, because its sender
+//! evidently believes that the text is private.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;

@@ -75,7 +75,7 @@ fn search(given: &mut dyn Arguments) -> Result<Command, String> {
     continued(query, given).map(Command::Search)
 }
 
-/// Reads the command `history`, which returns the last lines, those from or before a place, or a single one.
+/// Reads the command `history`, which returns the last messages, those from or before an index, or a single one.
 fn history(given: &mut dyn Arguments) -> Result<Command, String> {
     if let Some(id) = given.option("message")? {
         return Ok(Command::Find(parse(&id, "the id of a message")?));
@@ -108,7 +108,7 @@ fn continued(query: Query, given: &mut dyn Arguments) -> Result<Query, String> {
     }
 }
 
-/// Returns the number of lines to return, at most [`MAX_LINES`].
+/// Returns the number of messages to return, at most [`MAX_LINES`].
 fn lines(wanted: Option<u64>) -> usize {
     wanted.map_or(USUAL_LINES, |wanted| usize::try_from(wanted).unwrap_or(usize::MAX).min(MAX_LINES))
 }

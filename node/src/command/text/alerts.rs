@@ -1,4 +1,11 @@
 //! The replies about alerts and pages, for programs and for people.
+//!
+//! Monitoring systems post alerts to the chat. An alert stays open until it is resolved or closed, and a person takes
+//! it to say that they are dealing with it. To page somebody is to notify them outside the chat.
+//!
+//! An [`AlertReply`] answers `alerts`, `ack` or `person test`. Programs get its serialized fields, and people get
+//! [`AlertReply::text()`], such as "you have taken: ..." or a table. The table has the untaken alerts first, by
+//! urgency, because those still need somebody.
 
 use chat::alerting::{Gist, Urgency};
 use folkmoot::text::{self, escape};

@@ -1,4 +1,11 @@
-//! The text that a person reads: one event or answer goes in, lines come out.
+//! Turns a member's events, and the answers to commands such as `@members` and `@status`, into text for a person.
+//!
+//! For example, [`event()`] turns a chat message into the line `[ana] hi`, and [`status()`] makes a table of the
+//! leader, the quorum and the links. Several front ends show these texts, so nothing here prints, wraps or colours
+//! them.
+//!
+//! Free text from other members, such as an address or the reason for an election, is escaped. Otherwise a line break
+//! or a terminal's control sequence in it could forge a line of the chat.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -309,7 +316,7 @@ fn missing(status: &Status, details: &Details) -> String {
     kinds.collect::<Vec<_>>().join(", and ")
 }
 
-/// Says if the group can confirm lines, and names the missing voters.
+/// Says if the group can confirm messages, and names the missing voters.
 pub(crate) fn quorum(status: &Status, details: &Details) -> String {
     let missing = missing(status, details);
     match (status.quorum, missing.is_empty()) {

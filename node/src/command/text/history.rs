@@ -1,4 +1,10 @@
-//! Pages of the history as a person reads them (pure).
+//! Formats messages from the chat's history as a table, for `@history`, `@search` and `/show` (pure).
+//!
+//! A row reads `#812  2026-11-21 04:03:10Z  [ana] hi`. It begins with the message's index in the history. A message
+//! that the group has not confirmed has no index yet, and gets a dot, or on a terminal a short handle.
+//!
+//! A pipe gets every text as it was sent, in words that scripts may depend on. For a terminal, the caller first applies
+//! [`condense()`], which folds long alerts and puts reactions into words.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +15,7 @@ use super::message::{Cells, View};
 use super::shown::{Body, Shown};
 use crate::display::clock::Clock;
 
-/// A pipe's mark before a line that has no place yet.
+/// A pipe's mark before a message that has no index yet.
 const NO_PLACE: &str = "·";
 
 /// The console's line below a table with folded alerts.
@@ -86,7 +92,7 @@ pub(crate) fn found_on_terminal(rows: Vec<Row>, more: bool) -> Shown {
     if rows.is_empty() { Shown::Answer("no message has all these words".into()) } else { found(rows, more) }
 }
 
-/// Formats each line as a row: its index or handle, its time by the author's clock, the author and the text.
+/// Formats each message as a row: its index or handle, its time by the author's clock, the author and the text.
 pub(crate) fn table(rows: Vec<Row>) -> Vec<(String, Body)> {
     let place = |row: &Row| match row.index {
         Some(index) => format!("#{index}"),

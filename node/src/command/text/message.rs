@@ -1,4 +1,11 @@
 //! What a terminal makes of a message: its room apart, an alert folded, a reaction in words (pure).
+//!
+//! A chat message travels as plain text, which older members and scripts show as it is. A terminal can do better. It
+//! puts the label of the room before the author, shows a reaction as "cy reacted 👍 to ana: ...", and folds an alert of
+//! twenty lines from a monitoring system into one that ends in `[+19 lines]`.
+//!
+//! A [`Row`] has the fields that this needs. The console builds it from the member's own values, and `folkmoot history`
+//! reads it from a member's JSON, so both share this code. A [`View`] says how much to show.
 
 use std::iter::once;
 

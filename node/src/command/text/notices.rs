@@ -1,4 +1,11 @@
 //! What a person reads about waiting messages, revocations, hooks, the topic and files (pure).
+//!
+//! These sentences are gathered here so that the replies to commands and the events of several front ends use the same
+//! words. Each function only formats its arguments. A waiting message is a private one whose recipient is away, and a
+//! hook is a secret URL through which another program posts to the chat.
+//!
+//! Changes such as a new topic or a revoked URL spread from member to member, without a quorum. So they succeed even
+//! while some members are away, and [`unreached()`] adds who lacks them, as in "the topic is set; not reached yet: cy".
 
 use chat::file::size;
 use folkmoot::text::escape;

@@ -1,4 +1,11 @@
 //! The replies about accounts and the guest URL, as fields for programs and as text for people.
+//!
+//! People can chat in a browser without running a member. A plain guest comes in through the guest URL, which all of
+//! them share. An account has a reserved name, and a personal link that serves as its password. That link lapses when
+//! the group's secret changes, until somebody confirms or renews it.
+//!
+//! A [`PeopleReply`] answers commands such as `person add ana`. Its text also says what a change has left open: which
+//! members have not heard of it yet, and whether a removed person could come back through the guest URL.
 
 use folkmoot::text::escape;
 use folkmoot::{ConfirmedAccounts, Name, Spread};

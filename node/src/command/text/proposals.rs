@@ -1,4 +1,11 @@
 //! The text that a person reads about proposals.
+//!
+//! Somebody puts a question to the group with `@propose tea at five`, and the others answer with `@consent` or
+//! `@reject`. Each change of its state is an event that carries the whole proposal.
+//!
+//! To print all of it after every vote would be noise. So [`Read`] remembers which proposals the person has seen. The
+//! first line has the text and says how to vote, and later ones only count, as in "proposal #3: 2 of 3 consent, cy to
+//! go".
 
 use std::collections::VecDeque;
 

@@ -1,4 +1,10 @@
 //! The replies about rooms and edits, for programs and for people.
+//!
+//! A room is a named part of the chat, like a channel. A [`RoomReply`] answers commands such as `room new db` and
+//! `edit`. Programs get its serialized fields, and people get [`RoomReply::text()`], such as "the room #db is open".
+//!
+//! These changes spread from member to member without a quorum, and so succeed while some are away. `unreached` names
+//! the members that do not have the change yet.
 
 use folkmoot::text::{self, escape};
 use folkmoot::{MessageId, Name, Room};

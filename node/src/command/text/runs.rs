@@ -1,4 +1,9 @@
-//! The runs of once-keys as a table.
+//! Formats the answer to `folkmoot runs` as a table.
+//!
+//! `folkmoot run --once backup-2026-12-30` runs a command on only one host of the group, which records the run under
+//! that key. The table shows who ran each, and how it ended. A run is lost if nobody reported its end, and missed if no
+//! host could start it. A family is the keys that differ only in their digits, such as those of all nightly backups. If
+//! the person asks for one key, the end of a failed run's stderr follows.
 
 use std::time::Duration;
 

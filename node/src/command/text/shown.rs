@@ -1,4 +1,11 @@
-//! The lines that a person reads. `Display` formats them plain, as they go through pipes.
+//! The lines that a person reads in the chat, sorted by kind, before it is decided how they look.
+//!
+//! The code that words an event or an answer returns a [`Shown`], and does not know where it goes. For a pipe,
+//! `Display` writes it plain, as in `[ana] hi`. For a terminal, `paint.rs` uses the kind and the parts to add colours
+//! and times, and to wrap it.
+//!
+//! The text of a message stays raw until then, because a terminal shows its line breaks, while a pipe must get them
+//! escaped to keep one message on one line.
 
 use std::borrow::Cow;
 use std::fmt;

@@ -1,4 +1,9 @@
 //! The width of a text on a terminal, and its rows (pure).
+//!
+//! A terminal would break a long line in the middle of a word, and continue it in the first column. The console breaks
+//! lines itself, so that it can indent the further rows. [`rows()`] is a greedy word wrap that counts columns instead
+//! of characters: `日本` takes four, and a combining accent none. The caller chooses where a row may end, at any blank
+//! for prose, or preferably between the columns of a table.
 
 use unicode_width::UnicodeWidthChar as _;
 
