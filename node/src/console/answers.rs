@@ -1,4 +1,11 @@
 //! Carries out commands for a terminal, whose answers are briefer than a pipe's, and which keeps a refused draft.
+//!
+//! Scripts depend on the exact words that a pipe gets. A person is better served by short ids, local times and folded
+//! alerts, so [`Answers::lines()`] words some replies itself, and leaves the rest to the common text.
+//!
+//! Commands finish in the background, while the person types on. But if Ana's long message is refused, she should get
+//! it back in the editor, and only a prompt that has not opened yet can be given a text. So after such a command the
+//! next prompt waits briefly for a refusal. If that comes later, she is told that the Up key has her text.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -1,4 +1,12 @@
-//! What the console does only for a person at a terminal: it lists missed calls, and asks before a likely mistake.
+//! What the chat's console does only for a person at a terminal, and not for a script on a pipe.
+//!
+//! An [`Attendant`] holds the parts that keep the person from missing something: where they left off, which mentions
+//! and private messages they have not seen, and which of their own are not delivered yet. It passes updates to those
+//! parts, and collects the results of their work in the background.
+//!
+//! It also holds back a likely mistake. If Ana has written privately to Ben, and he types `@ana yes`, everyone would
+//! read it. So [`Attendant::read()`] refuses the line once with a warning, and leaves it in the editor. If he enters
+//! the same line again straight away, it is sent.
 
 use std::collections::BTreeMap;
 use std::time::Instant;

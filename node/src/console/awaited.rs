@@ -1,4 +1,11 @@
 //! What a terminal says while a group without fixed voters lacks its quorum. Pipes have [their own words](super::quorum).
+//!
+//! Such a group is often a few laptops, so a lost quorum is ordinary: somebody has closed a lid. The chat goes on, and
+//! only the messages' indexes in the history, which people know as numbers, have to wait. So the notice is calm, as in
+//! "chat works; messages get no numbers without ben", and it is printed only when it changes.
+//!
+//! `@takeover` would give up the missing voters for good, with whatever only they have. So [`notice()`] recommends it
+//! outright only if none of them is merely away.
 
 use folkmoot::{Event, Name, Node, runtime};
 use futures::FutureExt as _;

@@ -1,4 +1,11 @@
 //! The completion of words with Tab (pure).
+//!
+//! Each function gets the line up to the cursor, and returns where the last word begins and what could replace it. What
+//! fits depends on the position. `/hi` becomes the command `/history`, `@msg b` ends in the bare name `bob`, and
+//! `thanks b` becomes the mention `thanks @bob`. Rooms are completed after `#`, and the short handles of messages after
+//! `%`.
+//!
+//! The caller supplies the names, and the commands come from the same table as the help.
 
 use folkmoot::internal::MessageHandle;
 use folkmoot::{Name, RoomName};

@@ -1,8 +1,8 @@
-//! The lines that wait for their place in the history, and the notices about them (pure).
+//! The messages that wait for their index in the history, and the notices about them (pure).
 //!
-//! The console never mentions a line that is confirmed within [`DELAYED_AFTER`]. That is the usual case, and a notice
-//! for each line would drown the conversation. If a line waits for longer, one notice says that lines wait. A second
-//! one says that they have their places.
+//! The console never mentions a message that is confirmed within [`DELAYED_AFTER`]. That is the usual case, and a
+//! notice for each would drown the conversation. If one waits for longer, a notice says that messages wait. A second
+//! one says that they are confirmed.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -11,48 +11,48 @@ use folkmoot::{Index, MessageId};
 
 use crate::command::text::phrases::count;
 
-/// The time that lines may wait, or a quorum may be missing, before a notice. Recovery from a death takes less.
+/// The time that messages may wait, or a quorum may be missing, before a notice. Recovery from a death takes less.
 pub(super) const DELAYED_AFTER: Duration = Duration::from_secs(2);
 
-/// The time for counting lines that lose their places, before the notice. They lose them all at once.
+/// The time for counting messages that lose their indexes, before the notice. They lose them all at once.
 const COUNTING: Duration = Duration::from_millis(200);
 
-/// The most lines that the console watches. Without a quorum, the library bounds the backlog far below this.
+/// The most messages that the console watches. Without a quorum, the library bounds the backlog far below this.
 const MAX_WATCHED: usize = 65_536;
 
-/// The lines that wait for their places.
+/// The messages that wait for their indexes.
 #[derive(Debug, Default)]
 pub(super) struct WaitingLines {
-    /// The lines in the order of their arrival, each with its time.
+    /// The messages in the order of their arrival, each with its time.
     waiting: BTreeMap<u64, (MessageId, Instant)>,
-    /// The position of each line in that order.
+    /// The position of each message in that order.
     places: BTreeMap<MessageId, u64>,
     next: u64,
-    /// True if the last notice said that lines wait.
+    /// True if the last notice said that messages wait.
     told: bool,
-    /// The greatest confirmed place.
+    /// The greatest confirmed index.
     last: Option<Index>,
     displaced: Option<Displaced>,
     expects_delays: bool,
 }
 
-/// Lines that have lost their places.
+/// Messages that have lost their indexes.
 #[derive(Debug)]
 struct Displaced {
     lines: u64,
-    /// The first place that one of them had.
+    /// The first index that one of them had.
     from: Index,
     tell_at: Instant,
 }
 
 impl WaitingLines {
-    /// Stops the notices about waiting lines. For people who chat in a group without fixed voters, these are ordinary
-    /// messages. They hear only of numbers on their screen that have become wrong.
+    /// Stops the notices about waiting messages. For people who chat in a group without fixed voters, these are
+    /// ordinary messages. They hear only of numbers on their screen that have become wrong.
     pub(super) fn expect_delays(&mut self) {
         self.expects_delays = true;
     }
 
-    /// Adds a line that has no place yet.
+    /// Adds a message that has no index yet.
     pub(super) fn said(&mut self, id: MessageId, now: Instant) {
         if self.expects_delays || self.places.contains_key(&id) {
             return;
@@ -67,7 +67,7 @@ impl WaitingLines {
         }
     }
 
-    /// Removes a line that has its place now. Returns a notice once no line has waited for long any more.
+    /// Removes a message that has its index now. Returns a notice once no message has waited for long any more.
     pub(super) fn confirmed(&mut self, id: &MessageId, index: Index, now: Instant) -> Option<String> {
         if let Some(place) = self.places.remove(id) {
             self.waiting.remove(&place);
@@ -81,7 +81,7 @@ impl WaitingLines {
         Some(format!("**confirmed up to #{last}**"))
     }
 
-    /// Adds a line that lost its place and waits for another.
+    /// Adds a message that lost its index and waits for another.
     pub(super) fn unconfirmed(&mut self, id: MessageId, was: Index, now: Instant) {
         self.said(id, now);
         self.last = self.last.min(Index::new(was.number() - 1));
@@ -94,7 +94,7 @@ impl WaitingLines {
         }
     }
 
-    /// Forgets all lines. The console lost some events, so it no longer knows which lines wait.
+    /// Forgets all messages. The console lost some events, so it no longer knows which messages wait.
     pub(super) fn forget(&mut self) {
         *self = Self { last: self.last, expects_delays: self.expects_delays, ..Self::default() };
     }

@@ -1,4 +1,11 @@
 //! The conversation as a person reads it: events and time go in, lines come out (pure).
+//!
+//! Most events of the chat become a line by themselves. [`Conversation`] adds the lines that depend on what came
+//! before, or on time. When Ben joins, the old messages that he is sent stand between the headings `**earlier:**` and
+//! `**now:**`. If messages stay unconfirmed for a while, or the quorum is lost, he gets a notice.
+//!
+//! It prints nothing and reads no clock. The console passes the time in, and calls [`Conversation::handle_timeout()`]
+//! when [`Conversation::poll_timeout()`] says so.
 
 use std::time::{Duration, Instant};
 
@@ -11,7 +18,7 @@ use crate::command::text::format;
 use crate::command::text::proposals::Read;
 use crate::command::text::shown::Shown;
 
-/// The silence that ends the lines from before the member joined. They come all at once.
+/// The silence that ends the messages from before the member joined. They come all at once.
 const EARLIER_ENDS: Duration = Duration::from_millis(100);
 
 /// The conversation, as one member reads it.
@@ -24,7 +31,7 @@ pub(super) struct Conversation {
     /// False if the terminal has [calmer notices](super::awaited) about the quorum.
     reports_quorum: bool,
     proposals: Read,
-    /// The end of the lines from before this member joined, while the console shows them.
+    /// The end of the messages from before this member joined, while the console shows them.
     earlier: Option<Instant>,
 }
 
@@ -50,7 +57,7 @@ impl Conversation {
         &self.callee
     }
 
-    /// Stops the notices about the quorum and about [waiting lines](WaitingLines::expect_delays).
+    /// Stops the notices about the quorum and about [waiting messages](WaitingLines::expect_delays).
     pub(super) fn expect_delays(&mut self) {
         self.reports_quorum = false;
         self.ticks.expect_delays();

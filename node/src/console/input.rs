@@ -1,4 +1,12 @@
 //! What the console does with a line that was entered: it answers a question, is refused, or runs as a command.
+//!
+//! `Console::submit` tries the meanings in order. If the console has just asked whether to do something that cannot
+//! be undone, the line is the answer. Next come the commands that only a terminal has, such as `/show` and `/clear`.
+//! Anything else is parsed as a chat message or a command, and held back if it would publish a secret.
+//!
+//! Lines may also come from a script, through a pipe. Then the console has no `attendant`, the part that looks after a
+//! person, and so leaves out most questions and prints the answers in their full form. On a terminal, a refused line
+//! often stays in the editor, so that it need not be typed again.
 
 use std::time::Instant;
 

@@ -2,6 +2,17 @@
 //!
 //! The conversation and the answers go to stdout. Complaints go above the prompt on a terminal, and to stderr
 //! otherwise.
+//!
+//! This is the front end that a person gets from `folkmoot --name ana`. [`Console`] only joins the parts, each of which
+//! has a file of its own. An update from the member passes through them in this order:
+//!
+//! - `backlog` holds back the burst of old messages at the start.
+//! - `thread`, `conversation` and `transcript` turn the update into lines.
+//! - `numbering` delays a message briefly, so that it can show its index in the history.
+//! - `printer` writes the lines.
+//!
+//! Typed lines go the other way, through `input`. Scripts depend on the plain form that a pipe gets, so most of what
+//! serves only a person is in the `attendant`, which a pipe does not have.
 
 mod answers;
 mod attendant;

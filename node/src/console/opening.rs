@@ -1,4 +1,8 @@
 //! What comes before the conversation: the question for a name, and the greeting.
+//!
+//! A person who starts the chat on a terminal should not have to start again because their name is invalid or in use.
+//! So [`admit()`] says why, and asks for another. Once they are in, [`greet()`] tells them what they need next: the
+//! link to their web page and, if they are alone, how others can join.
 
 use std::pin::pin;
 

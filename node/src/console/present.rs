@@ -1,4 +1,8 @@
 //! The names of the other people and of the rooms, and the latest handles, for completion with Tab.
+//!
+//! When a person types `@b` and presses Tab, the line editor needs the names at once. It runs on a thread of its own,
+//! and cannot wait for the member. So the console keeps these lists up to date from the member's events, and the editor
+//! reads them through a clone of [`Present`]. A handle is a short name for a message, such as `%kqxvtr`.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

@@ -1,4 +1,11 @@
 //! The output for a person: plain lines through pipes, painted lines on a terminal.
+//!
+//! The rest of the console hands a [`Printer`] lines such as a chat message or a complaint, and need not know where
+//! they go. Nothing here blocks, since the text only enters a queue that another thread writes.
+//!
+//! Only that thread knows what is on the screen. So two requests travel to it within the text: to watch whether a line
+//! such as a private message is still visible, and to put the number of the person's own message beside the row in
+//! which they typed it.
 
 use super::screen::size;
 use super::viewport::{CLEAR, Request, rows_of};

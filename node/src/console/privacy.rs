@@ -1,4 +1,12 @@
-//! Whom `/r` answers, and the warnings before a text reaches readers for whom it may not be meant (pure).
+//! Keeps a private answer from reaching the wrong readers: decides whom `/r` answers, and when to warn first (pure).
+//!
+//! `/r TEXT` answers the last private message. Suppose that Ben begins to type an answer to Ana, and that a message
+//! from Cy arrives before he presses Enter. The answer must still go to Ana. So [`Privacy`] remembers who wrote when,
+//! and chooses the sender who was the last when he began. It addresses her by id, because a name can pass to somebody
+//! else.
+//!
+//! Where the intent is unclear, it returns a [`Doubt`], and the console asks before it sends. For example, `@ana yes`
+//! is a public mention, but after her private message it was probably meant for her alone.
 
 use std::collections::VecDeque;
 use std::time::Instant;

@@ -1,4 +1,8 @@
 //! The quorum, and the notices about it for pipes and for groups with fixed voters (pure).
+//!
+//! Without a quorum, chat messages still show, but are not confirmed, and the reader should know that. But the quorum
+//! can also go for a moment when a leader dies, and a notice each time would be noise. So [`Quorum`] reports a loss
+//! only once it has lasted a while, again if other voters are missing, and its end only if the loss was reported.
 
 use std::time::Instant;
 

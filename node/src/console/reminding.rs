@@ -1,11 +1,11 @@
 //! Prints the private messages and mentions that have scrolled away before the reader saw them.
 //!
-//! Suppose that Ana writes privately to Ben, and forty public messages push her line off his screen. When the output comes
-//! to rest, the console repeats her message above the prompt, in a *digest*. `/unread` prints a digest on request.
+//! Suppose that Ana writes privately to Ben, and forty public messages push her line off his screen. When the output
+//! comes to rest, the console repeats her message above the prompt, in a digest. `/unread` prints a digest on request.
 //!
 //! [`Unseen`](super::unseen::Unseen) knows what the reader has not seen and when a digest is needed, and [`digest`]
 //! formats it. This file connects the two with the terminal: it passes on what was on the screen at each key press,
-//! works out how much fits, and prints. A *call* is a public message that mentions the reader or replies to them.
+//! works out how much fits, and prints.
 
 use std::time::Instant;
 

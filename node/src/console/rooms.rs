@@ -1,4 +1,11 @@
 //! The room in which the console writes, and the news of rooms.
+//!
+//! Rooms are like channels, but the console shows all of them on one screen. So `/room db` only chooses where the
+//! person's next messages go, which the prompt then shows. The member knows nothing of that choice, and
+//! [`Rooms::direct()`] adds it to each command that writes.
+//!
+//! An update has only a room's new state. [`Rooms`] keeps the previous one, so that it can say what has changed, as in
+//! "ana archived #db".
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,11 @@
 //! The screen that the line editor and the printer share.
+//!
+//! Two threads write to one terminal: the editor draws the line that the person is typing, the draft, and the printer
+//! writes the messages that arrive meanwhile. The editor records each draft here just before it draws it.
+//! [`Screen::print()`] can then erase the draft, write its lines, and draw the draft again below them.
+//!
+//! Since all output passes through here, the screen also keeps count of which lines are still visible. From that the
+//! console learns whether the person can have seen a private message.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};

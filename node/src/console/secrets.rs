@@ -1,4 +1,9 @@
 //! Keeps a pasted invitation or secret out of the history, where guests could read it for good (pure).
+//!
+//! Suppose that Ben gets an invitation, and pastes it into the chat's prompt instead of into `folkmoot open`. Whoever
+//! read it could join that group. So the console shows each entered line to a [`SecretGuard`], which recognises
+//! invitations, secrets and identities by their prefixes, and a secret also as its 24 words. The line is then refused,
+//! with advice on what to do with it.
 
 use folkmoot::Secret;
 use folkmoot::internal::input;

@@ -1,4 +1,11 @@
-//! The takeover, which a person must type twice (pure).
+//! Asks a person to confirm that the group is to go on without its missing voters (pure).
+//!
+//! If two of three voters are gone for good, the survivor has no quorum, and `@takeover` gives them up. That can lose
+//! messages that only they had, and no program can tell a dead voter from one that is cut off. So the first command
+//! only makes [`ask()`] name the missing voters and the risks. [`answer()`] then accepts a yes, or their names, for a
+//! limited time.
+//!
+//! The confirmed command carries the names that the person has read, so that the answer applies only to those.
 
 use std::time::Instant;
 

@@ -1,4 +1,12 @@
 //! The terminal: a line editor on its own thread. Lines from others appear above the line being typed.
+//!
+//! Messages arrive while a person types, and the editor, rustyline, blocks until Enter. So the console sends that
+//! thread one prompt at a time with [`Terminal::ask()`], and gets one input back for each.
+//!
+//! To print above a half-typed line, the screen must erase that line and draw it again, so it must know the line.
+//! rustyline reveals it only to its helper. [`Watch`] therefore poses as a highlighter and a validator that change
+//! nothing, and reports each redraw and each Enter. [`Binding`] likewise reports each key, from which the console
+//! concludes that the person has seen what is on the screen.
 
 use std::borrow::Cow;
 use std::cell::RefCell;

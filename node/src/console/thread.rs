@@ -1,4 +1,11 @@
 //! What the console adds to plain events: topics, transfers, and guests who move (pure).
+//!
+//! A member reports more than the basic events of its group. [`Thread`] sorts each such update into a line to show, an
+//! event for the rest of the console, or nothing.
+//!
+//! A guest in a browser moves to another member when theirs goes away, which arrives as a departure and then an
+//! arrival. To the reader, that guest has never left. So the departure is held back for a while, and both are dropped
+//! if the guest returns in time.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};

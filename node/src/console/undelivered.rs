@@ -1,4 +1,11 @@
 //! The user's private messages that still wait, and what leaving does to them.
+//!
+//! If Ana writes privately to Ben while he is away, her own member keeps the message until he returns. If she then
+//! leaves, it is not delivered until she starts again, and without a working disk it is lost. She would not expect
+//! that.
+//!
+//! So the console shows [`Undelivered::warning()`] at her first attempt to leave, and [`Undelivered::farewell()`] once
+//! she has left. A message of which another member has taken a copy does not count, since that member can deliver it.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};

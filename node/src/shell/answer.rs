@@ -1,4 +1,9 @@
 //! A line from a member, kept whole for `--json`, and read as one of the types in [`wire`](crate::command::wire).
+//!
+//! A subcommand such as `folkmoot status` gets lines of JSON from a running member, which may be of another version. If
+//! it parsed a line and wrote it out again, a script would lose the fields that this version does not know. So an
+//! [`Answer`] keeps the text, and parses only the fields that all lines have. Each caller then reads what it needs with
+//! [`Answer::reply()`], which turns the member's refusal into an error.
 
 use std::io;
 

@@ -1,4 +1,11 @@
 //! The commands that ask a running member, such as `folkmoot status`.
+//!
+//! [`ask()`] finds the member's Unix socket, sends the command as a line of JSON, and prints the answer. The member
+//! words the text for people itself, in the field `shown`, so most commands need no code here. With `--json`, its line
+//! is printed as it came.
+//!
+//! What remains is what scripts depend on: how long to wait, and the exit code. For example, `folkmoot leader --check`
+//! exits with 0 only if the member leads and holds the lease, and `folkmoot msg` fails if the message may be lost.
 
 use std::io::{self, IsTerminal as _};
 

@@ -1,4 +1,12 @@
 //! `folkmoot backup`. A running member streams its backup; otherwise this process reads the data directory itself.
+//!
+//! `folkmoot backup monday.db` writes a copy of the group's history to that file, and the files that people have shared
+//! to a folder beside it. With `--from DIR` it needs no member. It also reads the directory itself if the member
+//! refuses, for example because its disk has no room for a copy.
+//!
+//! A member may lag behind its group, and only a quorum can vouch that a copy is current. A doubtful backup is still
+//! better than none, so it is written first, and the doubt then becomes a warning or a failing exit code.
+//! `backup/plan.rs` decides which.
 
 pub(super) mod files;
 pub(super) mod plan;

@@ -1,4 +1,11 @@
 //! The client's end of a control socket, which can tell a slow member from one that hangs.
+//!
+//! Subcommands such as `folkmoot backup` talk to a running member over this Unix socket. A backup may be silent for
+//! minutes, so no fixed timeout suits it. But a member that is stopped keeps its socket open, and without a timeout the
+//! command would wait for ever.
+//!
+//! So when a read or a write on a watched [`Connection`] times out, it opens a second connection and asks a trivial
+//! question. If the member answers that, it is only slow, and the wait goes on.
 
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};

@@ -1,4 +1,11 @@
 //! Reading a member's history to its end, through any number of unconfirmed messages.
+//!
+//! `folkmoot export` and `folkmoot history` get the messages from a running member, one page at a time. Confirmed
+//! messages have indexes, so the next page begins after the last index. The unconfirmed ones follow, and are paged by
+//! id.
+//!
+//! The group goes on meanwhile. A message that was unconfirmed on one page may come again on the next, as `#813`. So
+//! the [`Cursor`] remembers the unconfirmed messages that it has passed, and drops them when they return.
 
 use std::collections::BTreeSet;
 use std::thread;

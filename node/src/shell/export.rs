@@ -1,4 +1,11 @@
-//! `folkmoot export`. It holds one page of the history at a time, however long that is.
+//! `folkmoot export`, which writes the chat's history to stdout as Markdown, HTML or lines of JSON.
+//!
+//! For example, `folkmoot export --room db --since 2h` gives the record of an incident. The command asks a running
+//! member for one page of messages at a time, and prints it before it asks for the next, so its memory does not grow
+//! with the history.
+//!
+//! A member may lack messages, because it has deleted old ones, is catching up or has no quorum. The export still
+//! succeeds, but says so on stderr, so that nobody takes it for complete.
 
 mod attachments;
 mod entry;

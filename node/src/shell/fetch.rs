@@ -1,4 +1,11 @@
 //! `folkmoot fetch`. A file appears at its path once it is whole, and an interrupted fetch goes on where it stopped.
+//!
+//! `folkmoot fetch 3fa9c1d2 --output notes.txt` saves a file that somebody has shared in the chat. A running member
+//! streams the bytes through its Unix socket, and this process writes them, so the member needs no access to the path.
+//!
+//! The bytes go into a partial file beside the destination, whose length says where a later attempt resumes. A file's
+//! id is a hash of its content, so the result is verified before it gets its name. A file with other content at the
+//! destination is never replaced.
 
 use std::fs::{self, File};
 use std::io::{self, Read as _, Seek as _, SeekFrom, Write as _};

@@ -1,4 +1,10 @@
 //! `folkmoot init`: the secret and the settings of a group of services.
+//!
+//! `folkmoot init oncall alpha beta gamma` writes `oncall.secret` and `oncall.env`, and prints how to install them on
+//! those three hosts. It starts nothing, and contacts no host.
+//!
+//! The settings are the same for every host, so that the operator only has to copy them: they list all hosts as
+//! addresses to join through, and each member takes its name from its host. Existing files are never overwritten.
 
 use std::collections::BTreeSet;
 use std::fs;

@@ -1,4 +1,10 @@
 //! The command `folkmoot invite`: prints an invitation.
+//!
+//! An invitation is a line of text with which a newcomer finds the group and gets in. Usually a running member makes
+//! it. With `--secret-file` and `--advertise`, it is made here, so that no member has to be running yet. A one-time
+//! invitation always needs the member, which has to remember it.
+//!
+//! The notices about an invitation go to stderr, so that a script gets the bare line on stdout.
 
 use std::path::Path;
 

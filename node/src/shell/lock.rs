@@ -2,6 +2,11 @@
 //!
 //! If this process ends or falls silent without a release, the lock expires, which gives the supervisor its time to stop
 //! the command.
+//!
+//! With `folkmoot lock mail -- sync-mail` on several hosts, only one runs the command at a time. This process is no
+//! member of the group. It asks the member on its host for the lock, and runs the command under a supervisor, a
+//! separate process that stops it at the lock's last deadline. The member may restart at any time, so the request is
+//! then repeated on a new connection.
 
 use std::io::{self, IsTerminal as _};
 use std::path::Path;

@@ -1,4 +1,10 @@
-//! The connection of a command to a running member.
+//! The client with which a subcommand such as `folkmoot status` talks to a running member, over its Unix socket.
+//!
+//! It writes a command as a line of JSON, and blocks until the line with the answer comes. A member that is stopped or
+//! hangs keeps its socket open, so there are three ways to wait. [`Member::ask()`] has a fixed timeout.
+//! [`Member::ask_patiently()`] waits for as long as the member still answers other questions.
+//! [`Member::ask_at_length()`] has no timeout of its own, and passes on the events that come first, such as the
+//! progress of a transfer.
 
 use std::io::{self, BufRead as _, BufReader, Read as _, Write as _};
 use std::path::Path;

@@ -1,4 +1,9 @@
 //! `folkmoot history` and `folkmoot search`. A member answers with one page at a time, so a long history takes several.
+//!
+//! If Ana asks for the last 5,000 messages, the member's reply has only the latest, and says that there are more.
+//! [`complete()`] then asks for ever earlier ranges of indexes, and splices their messages into that first reply. So
+//! the code that prints it, and a script that reads `--json`, see a single answer. The messages stay raw JSON, which
+//! preserves the fields of a member that is of a later version.
 
 use std::collections::BTreeMap;
 use std::env;

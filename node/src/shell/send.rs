@@ -1,4 +1,10 @@
 //! `folkmoot send`. The end of this process cancels the upload, so that nobody gets part of a file.
+//!
+//! `folkmoot send app.log` shares a file with the group, and prints its id. This process reads the file, and streams it
+//! through the member's Unix socket, so the member needs no access to it.
+//!
+//! The member must be told the size first. So stdin and small files are read into memory, and a large file is sent as a
+//! [`Snapshot`] of the length that it had when it was opened.
 
 use std::fs::{File, Metadata};
 use std::io::{self, Cursor, Read};

@@ -1,4 +1,11 @@
 //! What the commands share that stream a file through the control socket.
+//!
+//! `folkmoot fetch` and `folkmoot backup` get a file from a running member, over the Unix socket that otherwise carries
+//! lines of JSON. Each `chunk` line announces a number of raw bytes that follow it, and the reply comes last, with the
+//! total size. [`receive()`] passes the bytes on, shows the progress, and fails if some are missing.
+//!
+//! A failure on this side, such as an unwritable path, is given the form of a member's [`refusal()`], so that a script
+//! with `--json` handles both alike.
 
 use std::io::{self, IsTerminal as _};
 use std::path::Path;

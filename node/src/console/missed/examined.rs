@@ -1,9 +1,10 @@
-//! Remembers which unconfirmed messages have been searched for calls, so that no call is listed twice (pure).
+//! Remembers which unconfirmed messages have been searched for mentions and replies, so that none is listed twice
+//! (pure).
 //!
 //! For the confirmed history, one index says how far the search has come. But while a group has no quorum, its messages
-//! wait in the *pool* without an index, and there may be thousands of them. Each has an id that consists of a *session*,
-//! which is one run of its author's member, and a number that counts up within that session. So a few ranges describe a
-//! whole pool: Ana's messages 1, 2, 3 and 7 and Ben's 1 and 2 become `ana 1–3`, `ana 7–7` and `ben 1–2`.
+//! wait in a pool without an index, and there may be thousands of them. Each has an id that names one run of its
+//! author's member, the session, and counts up within that run. So a few ranges describe a whole pool: Ana's messages
+//! 1, 2, 3 and 7 and Ben's 1 and 2 become `ana 1–3`, `ana 7–7` and `ben 1–2`.
 //!
 //! The ranges are stored as JSON in the data directory, so the names of their fields must stay.
 

@@ -1,4 +1,4 @@
-//! Finds the *calls* that a terminal's user has missed: mentions of them, `@all`, and replies to their messages.
+//! Finds the calls that a terminal's user has missed: mentions of them, `@all`, and replies to their messages.
 //!
 //! The console notices a call when it prints it. But it does not print everything. Suppose that Ana writes `@ben` while
 //! Ben's laptop is closed, and that a thousand messages follow. His next start shows only the latest of them.

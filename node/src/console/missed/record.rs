@@ -1,4 +1,4 @@
-//! What a terminal remembers between its runs about *calls*, the messages that mention its user or reply to them.
+//! What a terminal remembers between its runs about the messages that mention its user or reply to them.
 //!
 //! Without this, every start would search the whole history, and list the same calls again. Suppose that Ben quits after
 //! the history was searched up to message 800, and before he has looked at Ana's mention in 790. The [`Record`] then says

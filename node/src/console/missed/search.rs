@@ -1,7 +1,7 @@
-//! Searches the chat for *calls* that the reader has missed: messages that mention them or reply to them.
+//! Searches the chat for messages that mention the reader or reply to them, and that they have missed.
 //!
-//! One [`Search`] covers what was written since the previous one. It reads backwards, so that a limit cuts off the oldest
-//! messages: first the *pool* of unconfirmed messages, and then the confirmed history, a batch at a time.
+//! One [`Search`] covers what was written since the previous one. It reads backwards, so that a limit cuts off the
+//! oldest messages: first the pool of unconfirmed messages, and then the confirmed history, a batch at a time.
 //!
 //! A mention shows in a message's own text. A reply calls the reader only if they wrote its *parent*, the message that it
 //! answers, and the search comes to that later. Suppose that Ben is the reader:

@@ -1,10 +1,10 @@
 //! Tells the person at a terminal where they left off: which messages are unread, and how many are not shown.
 //!
-//! [`Reading`] follows the messages that the console prints, and saves *marks* in the data directory that say how far it
+//! [`Reading`] follows the messages that the console prints, and saves marks in the data directory that say how far it
 //! has come. Suppose that Ben quits, that others write 130 messages, and that he starts again. The console prints the
-//! latest of them. This module puts a rule, "unread messages", above the first one that no earlier run has shown. It also
-//! reads the history in the background, which is called the *survey*, and then says how many unread ones were left out.
-//! It adds the lines that say on which day messages were written, too.
+//! latest of them. This module puts a rule, "unread messages", above the first one that no earlier run has shown. It
+//! also reads the history in the background, which is called the *survey*, and then says how many unread ones were left
+//! out. It adds the lines that say on which day messages were written, too.
 //!
 //! Each room has a mark of its own, for the counts in `/room`. A room's count covers what others wrote there since the
 //! person was last in it, even if that has scrolled by among the other rooms.

@@ -1,7 +1,7 @@
 //! Formats the *digest*, which repeats above the prompt what has scrolled away before the reader saw it.
 //!
-//! It has the *calls*, which are the public messages that mention the reader or reply to them, then the private messages,
-//! and then any instruction, such as how to invite somebody:
+//! It has the public messages that mention the reader or reply to them, then the private messages, and then any
+//! instruction, such as how to invite somebody:
 //!
 //! ```text
 //! **you may have missed 1 call:**

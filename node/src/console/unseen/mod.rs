@@ -1,5 +1,5 @@
-//! Keeps what needs the reader on their screen: private messages, *calls* (mentions of them and replies to them), and an
-//! instruction such as how to invite somebody.
+//! Keeps what needs the reader on their screen: private messages, mentions of them, replies to them, and an instruction
+//! such as how to invite somebody.
 //!
 //! Suppose that Ben opens his laptop, and forty messages arrive at once. The private message among them has scrolled away
 //! before he looks. So each such line stays *unseen* until he presses a key while it is on the screen. Whenever the

@@ -1,4 +1,11 @@
 //! The shared files that `folkmoot backup` saves beside the history.
+//!
+//! The history only refers to the files that people have sent, by the hashes of their contents. The files go into a
+//! folder that successive backups share, so a nightly backup fetches only what is new or damaged there.
+//!
+//! A file may be unavailable for a harmless reason: it has expired, or only a laptop that is away has it. The folder
+//! gets a mark for those, so that a restore can tell them from a loss. The [`Tally`] counts each kind, and only the
+//! missing and damaged ones fail the backup.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;

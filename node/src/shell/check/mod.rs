@@ -1,4 +1,11 @@
 //! `folkmoot check`: the mistakes in a service's settings.
+//!
+//! An operator runs `folkmoot check /etc/folkmoot/oncall.env` before restarting a member, and gets each mistake as
+//! `FILE:LINE: error: ...`. The exit code is 0 for none, 1 for warnings and 2 for errors.
+//!
+//! The file must be judged as its real [`Reader`] will see it, since systemd and `--config` differ in what they accept.
+//! The syntax is checked first, and then the values and the files that they name. For those, root becomes the service's
+//! user, because it could read a secret that the service cannot.
 
 mod values;
 

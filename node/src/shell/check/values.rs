@@ -1,4 +1,11 @@
 //! Whether a member would start with the values in a service's settings, and as their author means.
+//!
+//! This is a part of `folkmoot check`, with which an operator tests a file of `FOLKMOOT_*` variables before systemd
+//! starts a member with it. The values go through the member's own parser, first one by one, so that a mistake has its
+//! line, and then together, to find conflicts such as a port that is used twice.
+//!
+//! A value may also work in a shell and fail in the service. `FOLKMOOT_LOG_DIR=/home/ana/logs` is valid, but the unit
+//! hides `/home`. Such doubts are only warnings, because the operator may have changed the unit.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;

@@ -1,5 +1,12 @@
 //! The history as a document (pure). Whatever people wrote stays text or code in it: no image, no script, and no
 //! link other than a bare address that a Markdown renderer recognises.
+//!
+//! `folkmoot export` writes the chat as Markdown, HTML or lines of JSON, for example as the record of an incident. It
+//! calls [`head()`], then [`entry()`] for each message, and then [`foot()`], so it never holds the whole document.
+//!
+//! Any guest or webhook may have written a message, and the document is opened elsewhere. So a message that contains
+//! `![](http://...)` or `<script>` is escaped, and each stays within its own quote, where it cannot imitate another
+//! author's heading.
 
 use chat::markup::{Span, spans};
 use folkmoot::text;

@@ -1,4 +1,11 @@
 //! Gets a verdict on a key, through restarts of the member and outages of its group.
+//!
+//! `folkmoot run --once KEY` may run its command only if its claim is the group's first for that key. It is often
+//! started by cron, with nobody there to try again. So [`claim()`] repeats the question while the local member is
+//! restarting, and with `--wait` also while the group has no quorum.
+//!
+//! If it gives up, the run is recorded as missed, so that it does not vanish unnoticed. A claim whose answer has not
+//! arrived is withdrawn, because it might still win, and use up the key with nobody to run the command.
 
 use std::thread;
 use std::time::Duration;

@@ -1,4 +1,12 @@
 //! `folkmoot run --once`: a command that one member of the group runs for each key.
+//!
+//! Suppose that cron starts `folkmoot run --once backup-2026-12-30 -- ./backup.sh` on three hosts. Each asks its local
+//! member to claim the key, and the first claim in the group's log wins. That process runs the command and reports its
+//! exit code. The other two exit with 0, unless the run is known to have failed.
+//!
+//! The promise is at most once. So the key is given back only if the command has certainly not begun. If its end is
+//! unknown, the run counts as lost, and nobody repeats it. The command does not depend on the member, which may restart
+//! while it runs.
 
 mod claim;
 mod report;

@@ -1,4 +1,10 @@
 //! The directory that a restore fills, and that a failure or a signal clears again.
+//!
+//! `folkmoot restore` copies a backup into an empty data directory. If Ana presses Ctrl-C halfway, what is left must
+//! neither pass for a history nor be in the way of her next attempt.
+//!
+//! The library's `Restore` undoes its work when it is dropped unfinished, but a signal would end the process without
+//! dropping anything. So a [`Destination`] shares it with a thread that waits for signals, drops it, and exits.
 
 use std::io::{self, Read, Write as _};
 use std::path::{Path, PathBuf};

@@ -1,4 +1,11 @@
 //! `folkmoot restore`, which verifies a backup and makes a data directory from it.
+//!
+//! A backup is a SQLite file with the group's history, and usually a folder of the files that people have shared.
+//! `folkmoot restore monday.db --data-dir data` copies both, verifies the copies, and prints the steps that bring the
+//! group back. It starts no member. With `--check` it only verifies.
+//!
+//! A flaw in the history fails the command, and the directory is cleared again. Missing shared files do not make the
+//! history useless, so the restore is completed, and has an exit code of its own.
 
 mod destination;
 mod report;

@@ -1,4 +1,11 @@
 //! What `folkmoot restore` tells the operator (pure).
+//!
+//! A restored directory is not yet a working group, and a restore is usually done during an outage. So beside what the
+//! backup holds, the [`Report`] lists the next steps as commands to copy. One of them is `folkmoot takeover`, because
+//! the restored history still names the old voters, and the group has no quorum until it gives them up.
+//!
+//! It also says what going back in time undoes, such as a removal or a revoked webhook, since the backup cannot know
+//! what has to be repeated. With `--json`, a script gets the contents, the steps and the warnings as fields.
 
 use std::path::Path;
 
