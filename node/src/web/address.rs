@@ -1,4 +1,10 @@
 //! The links to the page, and the file that keeps their tokens for the next run.
+//!
+//! A member serves the chat to browsers at two links, such as `http://localhost:8080/#TOKEN`. The owner's link acts as
+//! the member itself, and works only on its machine. The link for guests must name a host that others can reach, which
+//! [`links()`] has to choose if the page listens on all addresses.
+//!
+//! The tokens are kept in the data directory, so that bookmarks and open tabs still work after a restart.
 
 use std::fs;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};

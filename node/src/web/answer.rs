@@ -1,4 +1,11 @@
-//! Answers in the form of HTTP.
+//! Builds the HTTP responses of a member's web port: texts, JSON, event streams, downloads and refusals.
+//!
+//! All of them go through one constructor, so that none lacks the headers that forbid caching, sniffing and embedding
+//! by other sites. The few exceptions override a header afterwards. A file that somebody has shared is always sent as
+//! an attachment, because HTML in it would otherwise run with the origin of the chat.
+//!
+//! [`Content`] is the body of every response. A stream or a download can last long, so a restricted body checks before
+//! each frame that its reader's token has not been revoked.
 
 use std::convert::Infallible;
 use std::pin::Pin;

@@ -1,4 +1,11 @@
-//! The people who ask, told apart by their tokens.
+//! Works out from an HTTP request's token who is asking, and ends their request if that token is revoked.
+//!
+//! A [`Caller`] is the owner, who runs this member, a guest, who chats in a browser, or a newcomer who has the shared
+//! guest URL and no name yet.
+//!
+//! One check at the start would not do, because an event stream or an upload can stay open for long. If Ana removes the
+//! guest Ben, his open stream must carry nothing more. So each request has a [`Pass`], which is checked again whenever
+//! its work makes a step, and whenever the list of guests changes.
 
 use std::cell::{Cell, RefCell};
 use std::future::poll_fn;

@@ -1,7 +1,12 @@
-//! The commands of the page: those that JSON has, a typed line as on the console, and the join of a guest.
+//! Carries out the commands that a browser posts to `/do`: those of the JSON interface, a line that was typed as on the
+//! console, and the join of a guest.
 //!
-//! Behind a load balancer, a guest's command may arrive at a member that does not serve the guest. That member answers
-//! questions itself, and forwards what must be done in the guest's name.
+//! The owner acts as this member. A guest has only a browser, and takes part through one member at a time, their home.
+//! Behind a load balancer, Ana's `{"do":"say","text":"hi"}` may arrive at another member. That one answers questions
+//! such as `history` itself, and forwards to her home what must be done in her name.
+//!
+//! If the home does not answer, it may or may not have acted. So this member carries the command out itself only if
+//! that is safe to repeat, and otherwise tells her that the outcome is unknown.
 
 use std::cell::RefCell;
 use std::net::SocketAddr;

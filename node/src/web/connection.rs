@@ -1,4 +1,9 @@
-//! One connection, in the form that hyper reads and writes.
+//! Adapts a TCP or TLS stream, and the runtime's timer, to the traits of the HTTP library hyper.
+//!
+//! [`Connection`] also handles two kinds of client. One that stops reading would hold its connection for ever, so a
+//! write that makes no progress fails after a while. One that closes its sending side right after its request still
+//! expects an answer, but hyper would drop the request. So the end of the input is hidden from hyper until the answer
+//! begins, or a timeout passes.
 
 use std::cell::RefCell;
 use std::io;

@@ -1,4 +1,10 @@
 //! `GET /files/ID`: files to browsers and scripts, whole or in part (RFC 9110, section 14).
+//!
+//! These are the files that people have shared in the chat. This member gets one from another member if it has no copy.
+//! A file may be large and the connection poor, so a client can resume with a header such as `Range: bytes=1000-`. A
+//! file's id is a hash of its content, and so serves as its `ETag`.
+//!
+//! Only a single range is supported. The RFC lets a server ignore any other, and send the whole file.
 
 use std::ops::Range;
 

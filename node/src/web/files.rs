@@ -1,4 +1,10 @@
-//! The files of the page, which are part of the program.
+//! The HTML, styles and scripts of the chat's web page, which are compiled into the program from `node/page/`.
+//!
+//! So a member needs no files beside its binary, and loads nothing from another host. The scripts are served as the
+//! modules in which they are written, and a new one must be added to the list here, which a test checks.
+//!
+//! The styles and two small scripts are put into the HTML itself. [`POLICY`] allows exactly those by their hashes, so
+//! that no other inline code runs, even if a message should ever get into the page as markup.
 
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::sync::LazyLock;

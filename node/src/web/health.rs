@@ -8,7 +8,7 @@ use serde_json::json;
 pub(super) enum Question {
     /// Is it a member of a group?
     Health,
-    /// Can it confirm lines: is there a leader and a quorum? The member may know further reasons against it.
+    /// Can it confirm messages: is there a leader and a quorum? The member may know further reasons against it.
     Ready,
     /// Does it lead?
     Leader,

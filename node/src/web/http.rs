@@ -1,4 +1,11 @@
 //! One HTTP connection from its handshake to its end, for the page and the Consul API.
+//!
+//! [`serve()`] does the TLS handshake, if there is a certificate, and lets hyper pass each HTTP/1 request to the
+//! caller's function. What it adds is time limits and an orderly close.
+//!
+//! hyper has one timeout for the head of every request, but two are needed. A connection that has never sent a request
+//! should go soon, while one from a load balancer must be allowed to idle for minutes. So hyper gets the long one, and
+//! the short one is applied from outside until the first request has come.
 
 use std::cell::Cell;
 use std::convert::Infallible;

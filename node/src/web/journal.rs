@@ -1,4 +1,13 @@
-//! The last events as JSON, numbered (pure). A stream that broke goes on behind the last event that it carried.
+//! A bounded buffer of the latest events, from which the event streams of all browsers read (pure).
+//!
+//! Each browser follows the chat through server-sent events. An event is encoded once and numbered here, and a stream
+//! is only a position in the [`Journal`]. Suppose that Ana's phone sleeps after event 40. Its browser comes back with
+//! the id of that event, and goes on with 41. If that has been dropped, or the member has restarted, the stream begins
+//! anew with the present state. So a slow reader holds up nobody, and cannot make the buffer grow.
+//!
+//! Private messages pass through the same buffer, marked with their only [`Reader`]: the owner, who runs this member,
+//! or a guest, who has only a browser. Such a message is not delivered just because it is here, so the journal holds
+//! back its [`Receipt`] until the reader has it.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::task::Waker;

@@ -1,7 +1,11 @@
-//! The guests at this member's page.
+//! Keeps track of the guests who use this member's web page, and brings them into the chat and out of it.
 //!
-//! A guest's token works at every member, but the guest is a user of only one: their home, where a stream of theirs is
-//! open. A browser loses that stream whenever its phone sleeps, so a guest stays in the chat for a while without one.
+//! A guest has only a browser. Their token works at every member, but they are a user of only one, their home, which
+//! speaks for them in the group. Suppose that Ana's member goes down, and her page moves here. This member then becomes
+//! her home, and admits her under her name, for which it may have to wait until the former home has let go of it.
+//!
+//! A browser loses its stream of events whenever its phone sleeps, so a guest stays in the chat for a while without
+//! one. Each [`LocalGuest`] also has rate limits, which delay a guest who asks too much instead of refusing them.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;

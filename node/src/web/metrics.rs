@@ -1,4 +1,12 @@
 //! Metrics for Prometheus. This is the only file that names prometheus_client.
+//!
+//! An operator scrapes `GET /metrics` at each member, to be alerted when the group has no leader, loses its quorum or
+//! stops running its job. The numbers have two sources. What happens between scrapes, such as the length of an
+//! election, would be missed by looking only then, so [`Metrics`] counts it from the member's events. Everything else
+//! is read from the member for each request, as a [`Scrape`], and goes into a fresh registry. So the series of a member
+//! that has left disappear with it.
+//!
+//! A scrape needs no token. Therefore the labels have ids in place of names, unless the caller may know the names.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -23,7 +31,7 @@ use prometheus_client::registry::{Registry, Unit};
 use super::process;
 use crate::display::concerns;
 
-/// The most of this member's lines whose confirmation is timed at once. One more takes the place of the oldest: that may
+/// The most of this member's messages whose confirmation is timed at once. One more replaces the oldest: that may
 /// have been confirmed in an event that came too fast, or in a snapshot.
 const MAX_TIMED: usize = 1_000;
 
@@ -48,7 +56,7 @@ pub(super) struct Metrics {
     lines: Family<Labels, Counter>,
     lagged: Counter,
     disk_fits: bool,
-    /// The unconfirmed lines of this member, and when they were said.
+    /// The unconfirmed messages of this member, and when they were said.
     said: BTreeMap<MessageId, Instant>,
 }
 
@@ -430,7 +438,7 @@ mod tests {
     fn a_members_own_lines_are_timed_until_they_have_their_places() {
         let (start, me) = (Instant::now(), PeerId::random());
         let mut metrics = Metrics::new("x", me, Some(me), start);
-        // Nobody hears that the first lines are confirmed.
+        // Nobody hears that the first messages are confirmed.
         let lost = vec![me; MAX_TIMED];
         for (number, from_id) in lost.into_iter().chain([me, PeerId::random()]).enumerate() {
             let id: MessageId = format!("{me}:{number}").parse().unwrap();

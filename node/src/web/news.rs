@@ -1,4 +1,11 @@
 //! Events as lines for the page, and the lines with which a new stream begins (pure).
+//!
+//! Browsers follow the chat as a stream of JSON events. One that connects late has missed the events that said who
+//! leads, whether there is a quorum, and which other members serve the page. So [`News`] keeps the latest lines of
+//! those kinds, and a new stream gets them first, in the same form as live ones.
+//!
+//! It also decides who may read each event. Guests share the stream with the owner, who runs this member, but must not
+//! get the owner's private messages or the troubles of the member's disk.
 
 use std::collections::VecDeque;
 

@@ -1,4 +1,12 @@
-//! The beginning of a stream of events: its guest's place in the chat, and the present state.
+//! Opens the stream of server-sent events through which a browser follows the chat.
+//!
+//! A browser that comes back with a `Last-Event-ID` goes on where it stopped, if the member still has those events. Any
+//! other first gets the present state: the members, who the reader is, their private messages, and the replies to a
+//! fixed list of questions, such as the latest history. The position in the events is taken before that state is read,
+//! so a change may arrive twice, but is never missed.
+//!
+//! Opening a stream is also what brings a guest into the chat. This member becomes their home, the one that serves
+//! them, unless another is their home already and the device can share them with it.
 
 use std::cell::RefCell;
 use std::net::SocketAddr;

@@ -1,4 +1,11 @@
-//! The commands that only the page has, and the answers to those that concern the caller alone.
+//! The commands that only the chat's web page has, beside those that it shares with the JSON interface.
+//!
+//! [`Own`] has those that take part in the chat, such as `{"do":"join","name":"ana"}`. With `type`, the page sends a
+//! line just as it was typed, so that it means the same as on the console. [`Personal`] has those about the caller
+//! alone: who they are, how far they have read, and what they have muted.
+//!
+//! A guest is served by one member at a time, their home, but a load balancer may send a request to any other. The
+//! personal commands are kept apart because that member can answer them itself.
 
 use folkmoot::{Node, RoomName, Timestamp};
 use member::personal::Report;

@@ -1,4 +1,13 @@
-//! A guest's record as events: the whole of it for a new stream, and each change once for those that are open.
+//! Turns a guest's record, which has their private messages and how far they have read, into events for their browsers.
+//!
+//! Suppose that Ana chats from a phone and a laptop. A new stream on either needs the whole record, and a stream that
+//! is open needs each change once, such as that she has read a message on the other device. A [`RecordFeed`] remembers
+//! the last version that it has put into the journal, the buffer from which all open streams read. It fetches the
+//! changes and the whole record in one request, so that nothing falls between a new stream's backlog and its first
+//! event.
+//!
+//! A client that has not declared itself a sharing device, such as a bot, gets only the messages that it may not have
+//! received yet.
 
 use std::cell::RefCell;
 

@@ -1,4 +1,14 @@
-//! The answers to requests, from the first check to the content.
+//! Routes each HTTP request to a member's web port, and decides which checks it must pass.
+//!
+//! The port serves the chat's page to browsers, and also health checks, metrics and incoming webhooks.
+//! [`Server::answer()`] demands more of some than of others:
+//!
+//! - Health checks and `/metrics` need no token, and may use any host name, as load balancers do.
+//! - `/hooks/TOKEN` may use any host name too, and has its credential in the path.
+//! - The page's own files need a known `Host` and `Origin`, which keeps other websites out.
+//! - `/events`, `/do` and `/files` need a person's token as well. Revoking it ends even a request that is under way.
+//!
+//! `/alive/` and `/key` let a page whose member has gone move to another member, and bring its private text along.
 
 use std::cell::RefCell;
 use std::net::SocketAddr;

@@ -1,4 +1,12 @@
-//! The thread of the page: its socket, its connections, and the events of its member.
+//! The tasks of the thread that serves the chat to browsers: accepting connections, and feeding them the member's
+//! events.
+//!
+//! The thread subscribes to the member once, however many browsers there are. When Ana writes a message, [`follow()`]
+//! encodes it into a shared buffer, the journal, and wakes the streams, each of which reads from its own position. The
+//! same loop notices a revoked guest or a new account, and tells the parts that depend on those.
+//!
+//! All tasks share this one thread. So the loops yield after a small batch of work, or a flood of events would push the
+//! oldest out of the journal before the streams have had a turn.
 
 use std::cell::RefCell;
 use std::path::PathBuf;

@@ -1,4 +1,12 @@
 //! The commands with which a browser gets a token of its own, shows a link for another device, and signs out.
+//!
+//! A person comes to the chat by a link with a token. If all their browsers kept using that one, signing out on a
+//! borrowed computer would sign out their phone too. So the page exchanges the link for a token of this browser alone,
+//! with `{"do":"sign_in"}`, and `sign_out` revokes that one. `docs/decisions/047-a-token-for-each-browser.md` has the
+//! design.
+//!
+//! The member makes the decisions. This file parses the commands, and reduces the `User-Agent` to one byte, by which
+//! the member can roughly tell a person's browsers apart.
 
 use chat::BrowserKind;
 use folkmoot::{Node, Token};

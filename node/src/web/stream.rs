@@ -1,4 +1,9 @@
-//! The events for one reader, as a stream that stays open.
+//! The body of a response to `GET /events`: the chat's events for one reader, as server-sent events.
+//!
+//! An [`EventStream`] first sends its opening, which describes the present state. After that it is only a position in
+//! the journal, the buffer of recent events that all streams share. It reads from there when the connection can take
+//! more, so a slow browser needs no queue of its own. If it falls so far behind that its next event is gone, the stream
+//! ends, and the browser opens another.
 
 use std::cell::RefCell;
 use std::convert::Infallible;

@@ -1,4 +1,11 @@
-//! Files from browsers.
+//! `PUT /files`, with which a browser shares a file with the group.
+//!
+//! The body is streamed into the member's store of files, and never held whole. Then a chat message announces the file
+//! in the sender's name. The two steps are separate, because another member may be serving that guest, and then has to
+//! send the message.
+//!
+//! Uploads can take minutes, so only a few run at once and the others wait. Each guest has one at a time, so that
+//! nobody can occupy all the slots.
 
 use std::io::{self, Read};
 use std::net::SocketAddr;

@@ -1,4 +1,12 @@
 //! The format of Alertmanager's webhook receiver, which Grafana sends too.
+//!
+//! Such a post is a JSON group of alerts, and becomes one chat message. Each alert gets a header such as
+//! `**[FIRING] DiskFull** (instance=db1)`, followed by its description and links. Fields that are shown or known to be
+//! bookkeeping are taken out of the JSON, so that whatever is left can be shown too, and nothing is lost in silence.
+//!
+//! Other members get only this text, and parse it to learn which alerts are open. So the header must identify its
+//! alert, and no label or description may pass for a header. For the same reason, a group that is too long loses its
+//! details before it loses an alert.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,12 @@
 //! Keeps an alert's mentions working when it is translated or shortened.
+//!
+//! An alert pages Bob only if its text has `@bob` as a word of its own, outside code. Such a mention is named a call
+//! here. Senders often write Slack's tags instead, such as `<@bob>` or `<!channel>`, which [`replace_calls()`]
+//! translates. A tag needs no space around it, but a mention does, so [`Spaced`] adds one where the words would run
+//! together.
+//!
+//! [`find_calls()`] lists the mentions of a text that is too long for a message, so that the shortened text can repeat
+//! them.
 
 use std::collections::BTreeSet;
 

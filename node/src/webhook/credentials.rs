@@ -1,4 +1,11 @@
 //! Keeps the credentials that senders include by accident out of the history.
+//!
+//! A monitoring system's alert becomes a chat message, which every member stores and every guest can read. Its text is
+//! often an error such as `cannot connect to postgres://app:hunter2@db/shop`. [`without_logins()`] makes that
+//! `postgres://db/shop`, and the values of fields and query parameters with names such as `api_key` are hidden.
+//!
+//! These are heuristics, with a risk on both sides. A password may contain `@` or `/`, but an `@` after a URL may also
+//! begin a mention that has to page somebody. Most of the code tells these cases apart.
 
 /// The endings of the names of fields that hold credentials.
 const SECRETS: [&str; 15] = [

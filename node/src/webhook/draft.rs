@@ -1,4 +1,12 @@
 //! The text of an alert while it is put together.
+//!
+//! A monitoring system posts JSON to a webhook, and the code for its format adds the fields to a [`Draft`], line by
+//! line. The result is one chat message. Each line is cleaned on the way in: colour codes and the passwords in URLs go,
+//! and Slack's mentions become ours.
+//!
+//! A mention such as `@bob`, here named a call, may page somebody, so it must survive. Mentions within code do not
+//! count, and so an unclosed code fence in one field must not pair up with that of another. If the text is too long for
+//! a message, [`Draft::finish()`] cuts it, and repeats the mentions of the part that is lost.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;

@@ -1,4 +1,11 @@
-//! The forms in which senders wrap an alert.
+//! Unwraps the body of a post to a webhook, to get at the text or the JSON of its alert.
+//!
+//! The same alert may arrive as `{"text":"disk full"}`, as the form `payload=%7B...`, as `text=disk+full`, or in a
+//! multipart form. Senders label these wrongly, so [`open()`] goes by the body's shape and not by its `Content-Type`.
+//! What fits no shape is taken as plain text.
+//!
+//! Scripts often build their JSON by pasting strings together. An alert should not be lost for that, so [`parse()`]
+//! mends the usual flaws and tries again.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,11 @@
 //! The reading of JSON that may lack anything. A format takes out what it shows, and [`add_rest`] shows what is left.
+//!
+//! Monitoring systems post alerts as JSON, which becomes a chat message. Their fields vary between versions and
+//! templates, and an alert must not be refused for an odd one. So these functions never fail, and return an empty text
+//! for what is missing.
+//!
+//! Reading a field removes it. If a sender adds `"runbook":"https://..."`, which no format knows, it is still there at
+//! the end, and appears as the line `runbook: https://...`. A field whose name suggests a credential is hidden.
 
 use serde_json::Value;
 

@@ -1,4 +1,11 @@
 //! The formats of Uptime Kuma: that of its webhook, and the text that it posts to Slack.
+//!
+//! Uptime Kuma posts when a monitor goes down or comes up, as in `[shop] [🔴 Down] timeout`. Each post becomes a chat
+//! message, and the one about the recovery must end the alert that the outage has opened. So each post gets a *series*,
+//! a key that both have in common.
+//!
+//! The webhook has the monitor's id for that, and its state as a number. A post in Slack's format has only text, from
+//! which the name, the group and the state have to be read.
 
 use folkmoot::AlertState;
 use serde_json::Value;

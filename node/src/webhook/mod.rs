@@ -2,6 +2,11 @@
 //!
 //! The content decides the format, because senders label it wrongly. Every field is optional and may have any type: an
 //! alert with an odd field must still arrive. `docs/reference/hooks.md` shows what each format becomes.
+//!
+//! For example, Alertmanager posts its JSON to `/hooks/TOKEN`, and [`render()`] returns the text of one chat message,
+//! with a line such as `**[FIRING] DiskFull**`. Beside the text, a [`Rendered`] has two keys. The *series* is what an
+//! alert and its later recovery have in common. The content is what the copies of one post have in common, since a
+//! sender may post to several members, and the chat should get the message once.
 
 mod alertmanager;
 mod calls;

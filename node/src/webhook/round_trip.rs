@@ -1,4 +1,9 @@
 //! Checks that members read from a rendered post the identities and states that its sender gave, whatever its prose.
+//!
+//! This is a property check for tests and the fuzzer. A monitoring system's JSON is rendered as a chat message, and
+//! other members parse only that text to learn which alerts are firing. A summary that contains `[RESOLVED]` or a line
+//! break could therefore end an alert, or invent one. [`check()`] puts arbitrary texts into the fields of some posts,
+//! renders and parses them, and compares the outcome with what was sent.
 
 use chat::alerting::Report;
 use folkmoot::AlertState::{self, Firing, Resolved};

@@ -1,6 +1,14 @@
 //! The format of Slack's incoming webhooks: a text, blocks and attachments, written in *mrkdwn*.
 //!
 //! See <https://docs.slack.dev/messaging/formatting-message-text/>.
+//!
+//! Many monitoring systems can post to Slack, so accepting this format lets them post to the chat too. [`add()`]
+//! flattens such a message into lines of text. For example, `*Disk full* <!here> <https://x.org|graph>` becomes
+//! `**Disk full** @here graph (https://x.org)`.
+//!
+//! Each field is taken out of the JSON as it is shown. Those that only concern the look are dropped, and whatever is
+//! left is shown too, so that an unknown field is not lost. A colour becomes a word, since it may be all that tells an
+//! alarm from its recovery.
 
 use chat::alerting::layout::is_receiver_link;
 use chat::markup::without_colours;

@@ -1,4 +1,10 @@
-//! Answers in Consul's JSON (pure).
+//! Encodes the group's keys and sessions as the responses that Consul's clients expect (pure).
+//!
+//! For example, `GET /v1/kv/db/leader` gets a JSON list with one item whose `Value` is in Base64, or a 404 if there is
+//! no such key. Either has the header `X-Consul-Index`, which the client passes to its next blocking read.
+//!
+//! A recursive read can cover all keys, and many clients may ask at once. So a long list is encoded piece by piece as
+//! its client reads, and the sum of the unread lists is limited.
 
 use std::convert::Infallible;
 use std::iter::once;

@@ -1,4 +1,12 @@
 //! The keys and sessions of Consul's HTTP API, on a thread of their own. `docs/reference/consul.md` lists the endpoints.
+//!
+//! With `--consul PORT`, programs that are written for Consul, such as Patroni, can keep their locks in a Folkmoot
+//! group. This file has the listener. `request` parses a request, `server` passes it to the member, and `answer`
+//! encodes the result.
+//!
+//! Clients keep their connections open, and their number is limited by the process's descriptors. At the limit, a new
+//! connection replaces an idle one. One whose request is being answered, such as a blocking read, is never closed for
+//! that.
 
 mod answer;
 mod request;

@@ -1,4 +1,12 @@
-//! The parser of requests (pure).
+//! Parses a request to Consul's HTTP API into a read or a write of the group's replicated keys (pure).
+//!
+//! Folkmoot offers Consul's keys and sessions, so that existing clients such as Patroni and `consul lock` can use a
+//! group for their locks. For example, `PUT /v1/kv/db/leader?acquire=ID` becomes a [`Call`] that writes the key only if
+//! that session can hold it, and `GET /v1/kv/db/leader?index=7&wait=30s` becomes a blocking read.
+//!
+//! Those clients depend on details, so the parser copies Consul's: durations in Go's syntax, field names in any case,
+//! and the statuses after which a client tries again. What Folkmoot cannot honour, such as a session that a health
+//! check should end, is refused instead of being ignored.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

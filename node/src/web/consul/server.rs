@@ -1,4 +1,12 @@
-//! The checks of a request, and its way to the member and back.
+//! Serves a request to Consul's HTTP API from the group's replicated keys and sessions.
+//!
+//! Existing clients such as Patroni and `consul lock` use this API for their locks. [`Server::admit()`] checks a
+//! request's host, origin and token, and parses it. [`Server::answer()`] passes it to the member, and returns what
+//! Consul would.
+//!
+//! Clients watch a key with blocking reads, each of which occupies a connection for minutes. Their number is limited,
+//! so that connections remain for writes and for the renewal of sessions. A read of a key that is locked has a higher
+//! limit, because refusing it could end the work of the lock's holder.
 
 use std::net::IpAddr;
 use std::sync::{Arc, OnceLock};

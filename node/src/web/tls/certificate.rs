@@ -1,4 +1,11 @@
-//! A certificate with its key, as read from their files.
+//! Reads the certificate chain and the key of `--web-cert` and `--web-key`, with which a member serves HTTPS.
+//!
+//! Reading and parsing are separate steps, so that the caller can read the files regularly, and parse a [`Pem`] only
+//! when it has changed, as after a renewal. A [`Certificate`] also tells when it expires and which names it covers, for
+//! warnings and for the links to the page.
+//!
+//! Operators often mix these files up. So each error names the option and the likely mistake, such as a key that
+//! belongs to another certificate, but never quotes the content, which may be a private key.
 
 use std::fs::{self, File};
 use std::io::{self, Read as _};
