@@ -1,4 +1,12 @@
 //! The program's entry point, which chooses a subcommand or a front end.
+//!
+//! One binary plays several parts. It may have been started again by itself, as the supervisor of a job or to report a
+//! run's end, which [`run()`] checks first. Otherwise the command line names either a subcommand such as
+//! `folkmoot status`, which starts no member, or a member of the group chat with one of three front ends: the console,
+//! JSON, or none for a service.
+//!
+//! Much of the order here is about what is inherited. Threads inherit the signal mask, so that is set before they
+//! start. A person's command would inherit the umask and the limits, so it starts before they change.
 
 use std::process::ExitCode;
 use std::thread;

@@ -1,4 +1,12 @@
 //! The interface for programs: newline-delimited JSON on stdin and stdout.
+//!
+//! A bot starts `folkmoot --json --name bot` as its child, and so has a member of the group chat to itself. It first
+//! reads a `ready` line, then writes commands such as `{"do":"say","text":"hi"}`, and reads their replies among the
+//! chat's events. The last line is `bye`, with the reason. The end of stdin makes the member leave, so it does not
+//! outlive the bot.
+//!
+//! This file only connects the streams to the session. The lines are defined in `command/json/`, because the control
+//! socket and the web page use them too.
 
 use folkmoot::{Node, Update};
 use futures::{StreamExt as _, stream};

@@ -38,8 +38,8 @@
 //! 2. `command/author.rs` calls `Speaker::say` (`folkmoot/src/node/speaker.rs`), which puts the text into a channel.
 //! 3. The loop in `folkmoot/src/driver/mod.rs` passes it to `Member::say`, and gets back a message for Ben's member.
 //! 4. `folkmoot/src/driver/outputs.rs` encodes that message and hands it to the `Mesh`, which queues it on a link.
-//! 5. The writer in `transport/src/link.rs` passes it to `transport/src/pen.rs`, which encrypts it and writes it to the
-//!    socket.
+//! 5. The writer in `transport/src/link.rs` passes it to `transport/src/record_writer.rs`, which encrypts it and
+//!    writes it to the socket.
 
 // Public only so that both binaries can call it. It is not part of the API.
 #[doc(hidden)]

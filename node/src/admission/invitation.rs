@@ -1,4 +1,10 @@
-//! The invitation by which a member joins.
+//! Reads the invitation with which a newcomer joins a group, from a file or from stdin.
+//!
+//! An invitation is one long word that begins with `folkinvite`, and lets its holder in. So it is never taken from the
+//! command line, which other users can see, and a terminal does not show it while it is pasted.
+//!
+//! It usually arrives by mail or chat, broken into lines and with other text around it. Its checksum tells when it is
+//! whole, so the reader can take further lines until it is, and ignore what follows.
 
 use std::path::{Path, PathBuf};
 

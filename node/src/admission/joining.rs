@@ -1,4 +1,11 @@
 //! The first start of a member that was invited.
+//!
+//! An invitation has the addresses of the member that made it, usually its id, and either the group's secret or a
+//! one-time ticket. Before the newcomer joins, [`Guest::enter()`] exchanges the ticket for the secret, or checks that
+//! the inviter is the one who answers. The secret then goes into a file, so that the next start needs no invitation.
+//!
+//! A ticket works only once. So the newcomer first checks that its ports and its directory are free, and saves the
+//! secret as soon as it has it. Otherwise a start that fails would leave it with neither.
 
 use std::fs;
 use std::net::TcpListener;

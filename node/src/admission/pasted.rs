@@ -1,4 +1,10 @@
 //! A secret text on stdin: pasted by a person, or written by a program.
+//!
+//! The text is an invitation or a group's secret. Mail may have broken it into lines, so [`read()`] takes one line
+//! after another until the whole parses.
+//!
+//! Stdin is read without a buffer, because what follows the text may be a script's commands for the member, which
+//! another reader must get. The text itself stays in one allocation that is wiped afterwards.
 
 use std::io::{self, IsTerminal as _};
 

@@ -1,6 +1,5 @@
-//! Turns a member's events into lines for a client of the control socket that has asked to follow them.
+//! Turns a member's events into lines for a local program that has asked to follow them over the member's Unix socket.
 //!
-//! The *control socket* is the Unix socket through which local programs talk to a running member of the group chat.
 //! Suppose that Ben writes to the group while two clients follow Ana's member. Her Python bot gets the message as JSON
 //! with all its fields. A client that shows the chat to a person has asked for `shown`, and gets a line with the
 //! finished text instead. That form leaves out private messages.

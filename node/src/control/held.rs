@@ -1,8 +1,8 @@
 //! Holds the leader's lease, a named lock or a once-key on behalf of a client of the control socket.
 //!
-//! The *lease* is the leader's permission to work, a *lock* is a name that only one program in the group can hold, and
-//! a *once-key* names a run that must happen at most once. A Rust program holds these as values, called *guards* and
-//! *turns*. Another process cannot, so its connection to the member's Unix socket keeps them in its [`Holdings`].
+//! Each of these lets one program in the group work while the others must not. A Rust program holds them as values, the
+//! guards and turns of the library. Another process cannot, so its connection to the member's Unix socket keeps them in
+//! its [`Holdings`].
 //!
 //! Suppose that Ana's script sends `lock`. The answer grants the lock with a fencing token and a deadline, and *news*
 //! of later deadlines follow for as long as the member renews it. The script stops working at its last deadline even if

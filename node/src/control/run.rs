@@ -1,9 +1,8 @@
 //! Keeps the run of a once-key for the client of the control socket that has won it.
 //!
-//! A *once-key* names one run of a command, which must happen at most once in the whole group. Suppose that cron starts
-//! `folkmoot run --once backup-1` on hosts a and b. Each asks its member to *claim* the key, and a wins. Its [`Turn`],
-//! the right to do that run, stays here until the client reports an exit code, or *withdraws* because it could not
-//! begin.
+//! Suppose that cron starts `folkmoot run --once backup-1` on hosts a and b, and that the backup must run at most once.
+//! Each asks its member to *claim* the key, and a wins. Its [`Turn`], the right to do that run, stays here until the
+//! client reports an exit code, or *withdraws* because it could not begin.
 //!
 //! If the connection ends first, the turn is dropped, and what happens depends on what the client may know. If it
 //! cannot have heard of its win, the key is freed for another host. Otherwise the backup may have begun, so the key

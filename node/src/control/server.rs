@@ -4,9 +4,8 @@
 //! once. Most end within moments, so those beyond the limit are left waiting in the operating system's queue instead of
 //! being refused. Only if no place becomes free for a while do they get the error `busy`, so that they do not hang.
 //!
-//! *Holders* are clients that hold or await the leader's lease (its permission to work), a lock or a once-key (the name
-//! of a job that must run at most once). They may stay for days, so they have a limit of their own, and do not count
-//! against this one.
+//! Clients that hold or await the leader's lease, a lock or a once-key are *holders*. They may stay for days, so they
+//! have a limit of their own, and do not count against this one.
 //!
 //! The socket's file can be deleted under a running member, as happens to a user's runtime directory at logout. Nobody
 //! could connect after that, so the server looks for the file regularly, and creates it again.

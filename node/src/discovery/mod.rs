@@ -1,6 +1,13 @@
 //! Members that find each other on a local network, without an address from a person.
 //!
 //! The network only yields addresses, and anybody can announce some. The handshake decides who is a member.
+//!
+//! Before Ana's member starts, a [`Search`] listens briefly for announcements, and asks each address who is there. The
+//! first member that answers becomes a seed to join through. If none does, she may found the group.
+//!
+//! Ben may be doing the same at that moment, or be offline. So a running member announces itself, and its [`Follower`]
+//! goes on dialling the neighbours that are not in its group, which is how the two groups meet. Announcements may be
+//! stale or forged, so the questions run side by side, and everything that is remembered has a bound.
 
 mod network;
 

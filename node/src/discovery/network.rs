@@ -1,4 +1,11 @@
 //! The local network: multicast DNS (RFC 6762) with service discovery (RFC 6763). Only this file names mdns_sd.
+//!
+//! With this, laptops on one network find their group without anybody typing an address. Each member announces its port
+//! as an instance of `_folkmoot._tcp`, and browses for the others.
+//!
+//! Everybody on the network sees the announcements. So an instance has a random name, and shows its group only by tags
+//! that stand for the group's secrets. [`Network::next()`] yields the addresses of those that share a tag with this
+//! member. They are only hints, and the handshake decides who is a member.
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr, SocketAddrV6};

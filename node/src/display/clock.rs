@@ -1,4 +1,9 @@
 //! The local time of day, and durations with units. This is the only file that names jiff.
+//!
+//! Members and programs exchange times in UTC, such as `2026-02-01T08:05:00.042Z`. A person wants to read `09:05`, and
+//! to type `--since 2h` or a local date. A [`Clock`] formats times for one time zone, and [`moment()`] and
+//! [`duration()`] parse what people type. The rest of the program uses only its own timestamps, so that the library can
+//! be replaced here.
 
 use std::time::{Duration, SystemTime};
 

@@ -1,4 +1,11 @@
 //! A member without console and input. It runs until SIGINT or SIGTERM, and prints nothing on stdout.
+//!
+//! This is the front end of a service, such as `folkmoot --headless` under systemd. It runs the same session as the
+//! console, but nobody reads the chat there. So it logs only what an operator must know, such as a failed disk or a
+//! lost quorum.
+//!
+//! With `folkmoot run --on-leader`, a job runs beside the session. A signal then goes to the job, and the member leaves
+//! its group only once that has ended, so that a successor does not start while it still runs.
 
 mod state;
 

@@ -1,4 +1,11 @@
 //! The leader, the quorum and the work, as a service manager's status and in the log.
+//!
+//! A member that runs as a service has no console, so `systemctl status` and the log are where an operator sees lines
+//! such as `leader: ana`, `quorum: yes` and `work: on ana`. The work is the job that only the leader runs.
+//!
+//! One failover causes several events. So [`report()`] does not log events, but waits until they have settled, reads
+//! the state, and logs the parts that differ from last time. Trouble is a warning, and its end is logged at any level,
+//! so that a warning is never left as the last word.
 
 use std::time::Duration;
 

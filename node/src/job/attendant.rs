@@ -1,4 +1,12 @@
-//! The holder's side of one run of a job: it passes deadlines to the supervisor, and watches that the job really ends.
+//! Attends one run of a command that may run only while this process holds the leader's lease or a named lock.
+//!
+//! The command is the child of a separate supervisor process, which stops it at a deadline even if this process hangs.
+//! So the [`Attendant`] passes on each later deadline as the [`Tenure`] is renewed, and orders a stop when the tenure
+//! is lost or a signal comes. It returns only when nothing of the command is left, or when it has to give up.
+//!
+//! The supervisor can fail too. So the attendant follows the [`Stage`] of a stop by its own clock, kills the process
+//! group itself when the time is over, and reports a command that survives even that. If the supervisor dies, it stops
+//! the orphans.
 
 use std::io;
 use std::pin::pin;

@@ -1,4 +1,12 @@
 //! What the end of a job means, and what follows it (pure).
+//!
+//! `folkmoot run --on-leader` runs a command on whichever member leads. When that command ends by itself,
+//! [`Ending::of()`] decides whether the group hears of a failure, which can move the job to another host, and whether
+//! the rule of `--restart` starts it again.
+//!
+//! The exit code is not enough. `nginx` exits with 0 at once, after putting itself in the background, where its
+//! processes are then stopped. That would look like a success although nothing runs, so it counts as a failure, and the
+//! operator is told to keep the command in the foreground.
 
 use std::time::Duration;
 

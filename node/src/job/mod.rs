@@ -2,6 +2,13 @@
 //!
 //! The member passes the deadlines of its lease to a supervisor process, and keeps its guard until that reports
 //! that nothing of the command is left. The guard also tells the group how the run has ended.
+//!
+//! For example, three hosts run `folkmoot run --on-leader -- ./job.sh`, and the script must never run on two of them at
+//! once. A member that hangs loses its lease, but could not stop the script, which is why the supervisor is a separate
+//! process. In an orderly handover, the next leader waits for the guard, and so for the end of the script.
+//!
+//! [`Supervised::run()`] is the loop that waits for the lease, starts the command, and decides what follows its end.
+//! [`Supervised::run_once()`] serves `folkmoot lock`.
 
 mod attendant;
 mod ending;

@@ -1,4 +1,10 @@
 //! The diagnostics on stderr, through `tracing`. `RUST_LOG` sets their level, or else `-v`.
+//!
+//! This file sets up the subscriber, and adapts each line to its reader. On a terminal, a write to stderr would tear
+//! the line that the person is typing, so it goes above the prompt instead, and without `-v` looks like a notice of the
+//! chat. systemd's journal adds the time itself, and gets a prefix with the priority.
+//!
+//! [`tell()`] sends a plain sentence the same way, whatever the level.
 
 use std::borrow::Cow;
 use std::io::{self, IsTerminal as _, Write};

@@ -1,4 +1,11 @@
 //! A log file per day, and a link that always leads to the newest.
+//!
+//! For example, lines are appended to `chat.2026-11-21.log`, and `chat.log` is a symbolic link to that file, so that a
+//! reader needs only one name. Before each write, [`DailyFile`] checks whether the day has changed or the file was
+//! moved away, so logrotate needs to send no signal.
+//!
+//! Programs read these logs line by line. So a write that fails is cut off again, and a line that a killed process has
+//! left unfinished is ended before the next one.
 
 use std::fs::{self, File};
 use std::io::{self, Read as _, Seek as _, SeekFrom, Write as _};

@@ -1,4 +1,8 @@
 //! One log: the lines on their way to its disk, which may hang. Lines that find no room are lost.
+//!
+//! With `--log-dir`, a member writes the chat and its connections to files. It must not miss heartbeats, and so lose
+//! its place in the group, because that disk is slow or full. So [`Log::write()`] only adds a line to a bounded queue,
+//! which a thread empties. A gap is announced on stderr, once when it begins and once when it ends.
 
 use std::io;
 use std::path::Path;

@@ -1,4 +1,11 @@
 //! One run of the command of `--notify` or `--notify-person`.
+//!
+//! The operator supplies this shell command to page people, for example through `curl` to a push service. It gets the
+//! event as a line of JSON on stdin, and its exit code says whether the page was delivered. [`PageCommand::run()`]
+//! blocks until then, and kills the command's process group if that takes too long.
+//!
+//! The start of a failed command's stderr is logged, to help repair it, unless the page had the text of a private
+//! message.
 
 use std::io::{self, Read as _, Write as _};
 use std::process::{Child, Stdio};

@@ -1,4 +1,13 @@
-//! Runs the commands of `--notify` and `--notify-person` for the pages on which the member decides.
+//! Runs the shell commands of `--notify` and `--notify-person`, which page people outside the chat, usually on a phone.
+//!
+//! Suppose that an alert mentions Ana. The member decides whether and when she is paged, but it does no I/O, so it
+//! sends a task to this module. The command runs on a thread of its own, with the event as JSON on stdin, and the
+//! member is told whether it has succeeded. `--notify` is for the person who runs this member, and `--notify-person`
+//! for those who have accounts.
+//!
+//! The member needs the channel before it starts, and the commands need the started member. Hence the two steps,
+//! [`Pager::attach()`] and [`Pager::start()`]. Failures are kept for `folkmoot doctor`, since a page that never arrives
+//! is noticed by nobody.
 
 mod command;
 mod input;

@@ -1,4 +1,11 @@
 //! What `doctor` and the log say about the paging commands.
+//!
+//! A member pages people, usually on their phones, by running a shell command: `--notify` for its owner, and
+//! `--notify-person` for people with accounts. A call is a message that such a page is about. If the command is broken,
+//! nobody notices, because the only sign is silence.
+//!
+//! So [`Troubles`] remembers failed runs and lost calls, and reports them as findings of `folkmoot doctor`. If Ana's
+//! page fails, the finding stays until a later page to her succeeds, she is removed, or an hour has passed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};

@@ -1,4 +1,12 @@
-//! The lines between a member and the supervisor of its job. Deadlines are [uptimes](transport::clock::uptime).
+//! The protocol between a member and the supervisor of its job, in lines of JSON over a Unix socket.
+//!
+//! A job is a command that may run only while the member holds the leader's lease or a lock. A separate process
+//! supervises it, so that it stops on time even if the member hangs. The member sends an [`Order`] to start it with a
+//! deadline, and another to extend that after each renewal. The supervisor answers with a [`Report`] when the job has
+//! started, is being stopped, and has ended.
+//!
+//! Deadlines are [uptimes](transport::clock::uptime) and not durations, so an order that is read late grants no extra
+//! time. The file also has the types for `run --once`, which all platforms share.
 
 use std::ffi::OsString;
 use std::time::Duration;

@@ -1,4 +1,12 @@
 //! The end of the program. Each failure gives one line on stderr and an exit code.
+//!
+//! Whatever ends the program early becomes a [`Failure`]. Its text is for a person, and says what to do next where
+//! there is a remedy, as in "cannot listen on 127.0.0.1:8000: ana's group listens there: add --leader localhost:8000".
+//! Its exit code, here 5, is for scripts, so many failures share one. Scripts are written against these codes, and they
+//! must not change.
+//!
+//! [`AskError`] covers the subcommands that ask a running member over its Unix socket, such as `folkmoot status`.
+//! [`ExitReason`] says why a member that was running leaves its group, which need not be a failure.
 
 use std::ffi::OsString;
 use std::io;

@@ -1,4 +1,11 @@
 //! A limit that long-lived clients share, with a reserve for those who did not fill it. It keeps `doctor` informed.
+//!
+//! Some clients keep a connection to a member for hours, such as those that wait for a lock, so their number must be
+//! limited. But if a runaway cron job fills the limit with waiters for the lock `backup`, a client that wants the lock
+//! `deploy` should still get in. So each [`Permit`] has a [`Purpose`], and beyond the limit there is a reserve for
+//! other purposes.
+//!
+//! When the limit is near, `folkmoot doctor` names the most common purpose, which leads the operator to the cause.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;

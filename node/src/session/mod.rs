@@ -1,4 +1,14 @@
-//! The session that all interfaces share: join, show events, act on input, leave.
+//! The life of a member as all front ends share it: join the group, show events, act on input, and leave.
+//!
+//! The console, the JSON interface and a headless service differ only in how they show events and read input, which is
+//! the trait [`FrontEnd`]. [`admit()`] starts the member, and [`run()`] is the loop that drives a front end until the
+//! member has left.
+//!
+//! The loop shows the events that are ready before it reads input or shows an answer. So a person who changes their
+//! name hears of the change before the reply, and a fast script cannot fill the queue of events with its own commands.
+//!
+//! Leaving has a deadline, [`LEAVING`], so that a peer that hangs cannot keep the process alive. Open commands get a
+//! part of that time to finish, and a further signal cuts the wait short.
 
 pub(crate) mod client_limit;
 pub(crate) mod tasks;

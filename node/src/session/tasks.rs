@@ -1,4 +1,11 @@
-//! The commands that wait for other members, beside the session.
+//! Runs the commands of a front end, so that those which wait for other members or the disk do not hold up the chat.
+//!
+//! If Ana types `@members` during an election, the answer may take seconds, and meanwhile she must still see messages
+//! and be able to write. So such a command becomes one of the [`Tasks`], which the session's loop polls beside its
+//! events and input. All other commands finish before the next line is read.
+//!
+//! A task yields a function that shows its answer, instead of showing it itself. The loop can then first show the
+//! events that came before it.
 
 use std::pin::pin;
 

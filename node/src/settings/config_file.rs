@@ -1,4 +1,11 @@
 //! A settings file as `--config` reads it: in systemd's syntax, and completed as the units would complete it.
+//!
+//! The same file of `FOLKMOOT_*` variables should work under systemd and with `folkmoot --config ops.env`. The unit
+//! `folkmoot@ops` supplies the group's name, a data directory and a control socket by itself, so [`implied()`] derives
+//! those from the file's name: `ops`, and `ops.data` and `ops.sock` beside it. For a file in `/etc/folkmoot` they are
+//! the service's own, so that `folkmoot status --config` finds the service.
+//!
+//! Unlike systemd, [`load()`] lets no doubtful line pass, and resolves relative paths against the file's directory.
 
 use std::fs::{self, File};
 use std::io::{self, Read as _};

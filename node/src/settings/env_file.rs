@@ -1,4 +1,11 @@
 //! A settings file as systemd reads it for `EnvironmentFile=`, and what it drops or misreads in silence (pure).
+//!
+//! A service takes its options from lines such as `FOLKMOOT_PORT=8000`. The syntax looks like a shell's, but is not.
+//! systemd ignores `export FOLKMOOT_PORT=8000`, and takes the comment in `FOLKMOOT_GROUP=ops # ours` for a part of the
+//! value. The member would then start with other settings than its author meant.
+//!
+//! So [`parse()`] follows systemd character by character, and returns both what the service would get and each
+//! [`Mistake`] that it has met. `folkmoot check` reports those, and `--config` reads its file with the same parser.
 
 /// The options whose values are commands, in which quotes, $ and % may be meant.
 pub(crate) const COMMANDS: [&str; 5] = ["JOB", "HOST_CHECK", "JOB_CHECK", "NOTIFY", "NOTIFY_PERSON"];

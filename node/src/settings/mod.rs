@@ -1,4 +1,11 @@
-//! What the command line asks of a member.
+//! The settings with which a member of the group is to be started, as plain data.
+//!
+//! `options/` parses the command line into a [`Wanted`], and `start/` makes a running member of that. So the start
+//! knows nothing of the parser, and `folkmoot check` can examine the settings without starting anything. Beside the
+//! library's builder, a [`Wanted`] has what the program adds around the member: its control socket, its web page, the
+//! Consul API, and the source of its secret.
+//!
+//! The modules below read settings files, and know where members keep their data and sockets on this machine.
 
 pub(crate) mod config_file;
 pub(crate) mod configured;

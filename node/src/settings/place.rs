@@ -1,4 +1,9 @@
-//! The places of control sockets.
+//! Where a member's control socket lies, through which commands such as `folkmoot status` ask it.
+//!
+//! The member and the command must agree on the path, usually without being told. So the usual [`Place`] is a file in
+//! the user's runtime directory, named after a hash of the names of the group and the member. `--control PATH` chooses
+//! another, and `--control none` does without a socket. A [`Target`] is what a command was told about the member that
+//! it should ask.
 
 use std::path::PathBuf;
 use std::str::FromStr;

@@ -1,4 +1,9 @@
 //! The address at which a reverse proxy serves the page (pure).
+//!
+//! With `--web-url https://ops.example.org/chat/`, browsers reach a member's web page under a name and a path that it
+//! cannot see for itself. It needs them for the links that it prints, and to accept the `Host` and `Origin` of such
+//! requests. Those are compared as text, so a [`PublicUrl`] is normalised as a browser would do it: the host in lower
+//! case, and without a default port. What a browser would rewrite further is refused.
 
 use std::str::FromStr;
 

@@ -1,4 +1,10 @@
 //! A saved group: an ordinary data directory, with a profile that holds the choices of `folkmoot open`.
+//!
+//! The first `folkmoot open crew` asks for a name and an invitation. The [`Profile`], in `open.json`, keeps what the
+//! member's store does not, so that the same command later resumes the group without any option.
+//!
+//! The profile and the secret are written before the member starts and locks its store. So a [`SavedGroup`] holds a
+//! lock of its own, which keeps a second `folkmoot open crew` from changing them meanwhile.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

@@ -1,4 +1,9 @@
 //! `folkmoot dev`: the directory of a throwaway group, and the instructions for using it.
+//!
+//! A developer who wants to try `folkmoot lock` or a Consul client should not have to set up a group first.
+//! `folkmoot dev` runs one with a single member, whose data is deleted when it ends. The [`Scratch`] directory is at a
+//! fixed path for each user, so that other commands find its socket without an option. [`greet()`] says that the group
+//! is ready only once locks work, so that the commands which it prints succeed at once.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;

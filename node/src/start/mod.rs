@@ -1,4 +1,12 @@
-//! The start of a member, and the notices about its port.
+//! Starts a member of the group, together with all that runs beside it: its control socket, its web page, the Consul
+//! API, the paging commands and discovery on the local network.
+//!
+//! The order matters. The listeners are opened first, so that a port that is taken fails the start before a one-time
+//! invitation is used up. Then the member joins or founds its group, and only then do the listeners serve it.
+//!
+//! Joining can take long. If Ana starts the first of three fixed voters, it waits for the other two, perhaps for days.
+//! Meanwhile the page and the socket answer with the reason for the wait, and systemd is told that the start is over,
+//! so that it does not take the wait for a failure.
 
 mod checks;
 mod demo;

@@ -1,4 +1,10 @@
 //! The lines of stdin. A thread of its own reads them, since reading blocks.
+//!
+//! The member's event loop must go on while it waits for input, so it gets each line as an [`Input`] from a bounded
+//! channel. If a script writes faster than the member acts, the thread waits, and with it the script.
+//!
+//! A line that is too long or is not UTF-8 is reported as such and skipped, and the following lines still count. Input
+//! in UTF-16 is recognised by its start, and converted.
 
 use std::io::{self, BufRead, BufReader, Read};
 use std::thread;

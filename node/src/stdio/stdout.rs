@@ -1,5 +1,12 @@
 //! The lines of output: a queue, and a thread that writes them. The output ends when its reader has gone, or reads
 //! nothing.
+//!
+//! A member must keep answering its peers even if its stdout is a pipe that nobody reads. So [`Output::line()`] never
+//! waits. If the backlog exceeds its bound, or the pipe closes as in `folkmoot --json | head`, [`Output::trouble()`]
+//! resolves, and the member leaves its group. A reader that is slow but still reading is spared that by
+//! [`Output::pace()`].
+//!
+//! Subcommands that run no member can afford to block, and use [`print()`] instead.
 
 use std::future::Future;
 use std::io;

@@ -1,4 +1,12 @@
 //! This process: its limits, the signals that it gets, and what it tells systemd.
+//!
+//! A member runs from a terminal, under `nohup` or as a service, and inherits a different state from each.
+//! [`prepare()`] sets what it relies on, such as a umask that keeps its files private. [`requests_to_end()`] turns
+//! signals into a stream, so that the member can say goodbye to its group, and respects a SIGHUP that `nohup` has set
+//! to be ignored.
+//!
+//! The crate has no unsafe code, and so cannot call `sigaction`. That explains the detours through `/proc` and
+//! `/bin/sh`.
 
 use std::io;
 use std::os::unix::process::CommandExt as _;

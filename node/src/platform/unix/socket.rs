@@ -1,4 +1,12 @@
-//! The file of a control socket.
+//! Creates, finds and removes the file of the Unix socket through which commands such as `folkmoot status` ask a
+//! member.
+//!
+//! Whoever can connect can act as the member. So the socket is for its user alone, and usually lies in that user's
+//! private runtime directory.
+//!
+//! A socket's file and its process can each outlive the other. A killed member leaves its file behind, which
+//! [`Socket::bind()`] replaces only if nobody answers there. A logout may delete the file of a running member, which
+//! [`Socket::restore()`] creates again.
 
 use std::fs::{self, DirBuilder, Metadata, Permissions};
 use std::io;

@@ -1,4 +1,9 @@
-//! Stdin and stdout, and the terminal behind them.
+//! The Unix calls for stdin, stdout and the terminal that the standard library and the line editor do not offer.
+//!
+//! They serve three purposes. The terminal must be left as it was found, even if the program ends while the editor
+//! waits for a line ([`Settings`]). A pasted secret must not be shown, and the rest of a paste must not be taken for
+//! typed commands ([`Hidden`], [`discard_rest_of_paste()`]). And stdout must work whatever it is: writes go on if
+//! another process has made it non-blocking, and a closed pipe is noticed without a write.
 
 use std::io;
 use std::os::fd::AsFd;

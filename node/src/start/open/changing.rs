@@ -1,5 +1,14 @@
 //! The course of `folkmoot open` when a saved group gets another secret: with `--new-secret`, with `--rejoin`, or
 //! because its secret file is gone.
+//!
+//! Whoever has a group's secret can join, so after removing somebody, Ana runs `folkmoot open crew --new-secret`. She
+//! gets a new invitation, which Ben pastes into `folkmoot open crew --rejoin`. Both keep their identities and
+//! histories.
+//!
+//! The danger is an invitation to another group of the same name, which would get Ben's saved history. So the inviter
+//! is examined first. If its group is the same, the member starts with the new secret, and saves that only once it is
+//! admitted. If it is another group, or one restored from a backup, `--rejoin` can set the saved group aside and join
+//! as a newcomer.
 
 use std::ops::ControlFlow;
 use std::path::PathBuf;

@@ -1,4 +1,12 @@
 //! `folkmoot open`: completes a member's options from its saved group, and saves them once it has started.
+//!
+//! A person on a laptop should need only one command. The first `folkmoot open crew` asks for a name and an invitation,
+//! and joins that group, or creates it if there is no invitation. Each later one resumes it without a question. The
+//! identity, the history, the secret and a profile of these choices are kept in one directory.
+//!
+//! [`prepare()`] looks at that directory, asks what is missing, and has `plan.rs` choose between creating, joining and
+//! resuming. The profile stays pending until the member has started and [`complete()`] saves it, so that after a failed
+//! first attempt the person can still choose differently.
 
 mod changing;
 mod new_secret;

@@ -1,4 +1,9 @@
 //! One run of a health check's shell command. Nothing that it starts outlives it, except a daemon.
+//!
+//! With `--host-check` or `--job-check`, a member runs an operator's command every few seconds, for months. A check
+//! that hangs, such as `curl` to a dead server, would pile up processes. So each run has a process group of its own,
+//! which is killed at the deadline, at the end of the run, and also if the member dies. Its orphans are collected, so
+//! that no zombies remain.
 
 use std::io::{self, Read as _};
 use std::os::unix::process::CommandExt as _;

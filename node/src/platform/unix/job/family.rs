@@ -1,4 +1,11 @@
 //! All processes that a command has started, including those that left its process group.
+//!
+//! A command that runs under a lock must be gone before the next holder starts. A signal to its process group is not
+//! enough, because a script may start a daemon that leaves the group, and whose parent then exits.
+//!
+//! So on Linux this process becomes a subreaper, which makes such orphans its own children. A [`Family`] signals the
+//! group, and then follows the parent ids in `/proc` to find and signal the rest. Once this process has no children
+//! left, the command has ended entirely. Without `/proc`, only the process group can be reached.
 
 use std::collections::HashSet;
 use std::ffi::CStr;

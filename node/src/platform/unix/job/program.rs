@@ -1,4 +1,11 @@
 //! Finds and starts a person's command as `execvp` does, and says beforehand why that would fail.
+//!
+//! The command is what follows `--` in `folkmoot run` or `folkmoot lock`. To learn of a failure only at the start would
+//! be too late: a host that lacks the program would already have claimed the key of `run --once`, which another host
+//! could have used. So [`find()`] repeats the system's search without starting anything.
+//!
+//! It also reads a script's first line, because the system reports a missing interpreter or a Windows line end only as
+//! "no such file", about a file that plainly exists.
 
 use std::env;
 use std::ffi::{OsStr, OsString};

@@ -1,4 +1,13 @@
 //! The process that owns a job, and ends it on time even if its member is stopped or killed.
+//!
+//! A job is a command that may run only while its member holds the leader's lease or a lock. If the member hangs, the
+//! lease expires and another host starts the job, so something else has to stop this copy. Therefore the job is the
+//! child of this separate process.
+//!
+//! The member sends orders over a socket on stdin: start with this deadline, extend it, or stop. If the deadline passes
+//! or the socket closes, the supervisor sends SIGTERM to all of the job's processes, and SIGKILL after the stopping
+//! time. It reports the end only when none is left, unless it was told that they may stay. Deadlines are uptimes of the
+//! machine, which both processes can read.
 
 use std::io;
 use std::os::fd::AsFd as _;
