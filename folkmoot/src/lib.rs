@@ -117,9 +117,9 @@
 //!
 //! - **The API:** `node` has [`Node`], its other handles, and the start of a member. `settings` has [`Config`].
 //!   `events` is what the application is told, and `status` is what it can ask. `internal` is only for the program.
-//! - **The loop:** `driver` gives the member its inputs, and carries out its outputs. Its opening follows a chat
-//!   message from [`Node::say`] to the socket. `messaging` and `notice` are what other threads send to it, and
-//!   `answer` helps them with what comes back.
+//! - **The loop:** `driver` is the member's event loop. It gives the member its inputs, and carries out its outputs.
+//!   Its opening follows a chat message from [`Node::say`] to the socket. `messaging` and `notice` are what other
+//!   threads send to it, and `answer` helps them with what comes back.
 //! - **Beside the loop:** `storage` works with the data directory, and `transfer` moves files between members.
 //!   `services` has the guards of the lease, locks, request handlers and replicated state.
 //! - **Who gets in:** `admission` has secrets and invitations. `gateway` serves simple chat clients over TCP, within

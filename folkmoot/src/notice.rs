@@ -1,4 +1,4 @@
-//! Notices to the driver (the member's event loop) from code that cannot wait, such as a `Drop`.
+//! Notices to the member's driver from code that cannot wait, such as a `Drop`.
 //!
 //! When Ana's program drops the guard of a lock, the member must release that lock. But a destructor cannot wait for
 //! room in a bounded channel, and a lost notice would leave the lock held. So notices have a channel without a bound.

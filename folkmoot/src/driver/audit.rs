@@ -1,9 +1,8 @@
 //! Checks that the snapshot of the replicated state is still intact on the disk.
 //!
-//! A *snapshot* is a saved copy of the state at some position in the log, and replaces the entries up to there. If the
-//! file rots on host a, nothing notices while the member runs, because the state is in memory. At the next start it
-//! would be too late. So the member asks for this *audit* now and then, as does each `folkmoot doctor`, and a damaged
-//! snapshot is saved again from memory.
+//! A snapshot replaces the log's entries up to its index. If its file rots on host a, nothing notices while the member
+//! runs, because the state is in memory. At the next start it would be too late. So the member asks for this *audit*
+//! now and then, as does each `folkmoot doctor`, and a damaged snapshot is saved again from memory.
 
 use std::io;
 

@@ -1,7 +1,7 @@
 //! Gathers the outgoing messages of one turn of the driver, so that each peer gets all of its own in one write.
 //!
-//! *Bulk* messages are all that are not urgent. They must reach each peer in their order, and a *frame* is one of them
-//! in encoded form. A write for each frame would cost a system call and wake the receiver each time.
+//! *Bulk* messages are all that are not urgent. They must reach each peer in their order. A write for each encoded
+//! message, or frame, would cost a system call and wake the receiver each time.
 //!
 //! Peers that get the same frames form an *audience*, for which the driver builds one batch. Say that frame 0 is for
 //! hosts a, b and c, and frame 1 only for b. Then a and c are one audience with frame 0, and b is another with both.

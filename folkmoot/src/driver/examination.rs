@@ -1,10 +1,10 @@
 //! Finds the problems of this host that no other member can see, such as a disk that is nearly full.
 //!
-//! `folkmoot doctor` reports problems as *findings*, each with its remedy. If Ana runs it on host a and only that host
+//! `folkmoot doctor` reports each problem with its remedy, as a finding. If Ana runs it on host a and only that host
 //! were examined, it would call the group healthy while the disk of host b fills up. So each host examines itself, for
 //! its own `doctor` or for another member's.
 //!
-//! An *audit* reads the data directory to find damage, which takes long. An examination goes by the result of the last
+//! An audit reads the data directory to find damage, which takes long. An examination goes by the result of the last
 //! audit, so it is cheap to ask for.
 
 use std::time::Duration;

@@ -1,8 +1,8 @@
 //! Collects the problems that a member can see without waiting for the disk or for another member.
 //!
-//! A *finding* is a problem with its remedy, such as "the voter b is missing, and one more failure stops the group".
-//! `folkmoot doctor` prints them, and the monitor logs those that last. The rules for each subject are in
-//! `crate::status`. This module gives them their facts, from the member, the *mesh* (its connections) and the disk.
+//! `folkmoot doctor` prints findings such as "the voter b is missing, and one more failure stops the group", each with
+//! its remedy, and the monitor logs those that last. The rules for each subject are in `crate::status`. This module
+//! gives them their facts, from the member, its links and the disk.
 //!
 //! The findings about this host alone are kept apart, in [`host_findings`], because a member also sends them to another
 //! member's `doctor`, which sees the rest by itself.

@@ -1,8 +1,8 @@
 //! Merges everything that can happen to a member into one sequence of inputs for the driver's loop.
 //!
-//! Input comes from the links to other members (the *mesh*), the disk, the application, and *users*, who chat through
-//! this member without being members. Any of them can flood. If Ana's program says a million messages, the member must
-//! still answer its leader in time, and a user's single message must not wait for the whole million.
+//! Input comes from the mesh of links to other members, the disk, the application, and users, who chat through this
+//! member without being members. Any of them can flood. If Ana's program says a million messages, the member must still
+//! answer its leader in time, and a user's single message must not wait for the whole million.
 //!
 //! So in each *turn* of its loop the driver takes a bounded number of inputs from each [`Source`], with
 //! [`Inputs::ready`]. Only after a turn without any does it sleep, in [`Inputs::next`].

@@ -1,9 +1,9 @@
 //! The parts that run beside the driver, which are called *layers* here.
 //!
 //! Some features need threads, files or the application's own code: the transfer of files, health checks, the
-//! replicated state machine, and the *guards* that a program holds while it works as the leader or under a lock. The
-//! member only decides what they do. When host a gets the lease, for example, its member emits `AppAction::Guard`,
-//! and `Guards` wakes the program that waits in `Node::leading`.
+//! replicated state machine, and the guards that a program holds while it works as the leader or under a lock. The
+//! member only decides what they do. When host a gets the lease, for example, its member emits `AppAction::Guard`, and
+//! `Guards` wakes the program that waits in `Node::leading`.
 //!
 //! [`Shared`] is the part that other threads use too, without asking the driver.
 

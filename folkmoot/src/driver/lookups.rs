@@ -4,8 +4,8 @@
 //! the messages that its group keeps in memory. Either way the result is a future that borrows nothing, so that the
 //! driver goes on while Ana waits.
 //!
-//! Pages are found by *index*, which is a confirmed message's position in the history. The module `unconfirmed` adds
-//! the messages that have none yet.
+//! Pages are found by the log indexes of confirmed messages. The module `unconfirmed` adds the messages that have none
+//! yet.
 
 use futures::FutureExt;
 use futures::future::ready;

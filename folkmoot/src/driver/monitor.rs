@@ -1,13 +1,12 @@
 //! Measures this member's addresses, links and disk about once a second, and logs a warning for a lasting problem.
 //!
-//! The *mesh* (this member's connections) and the member's state machine do not know each other, but each needs facts
-//! that the other has. If the link from host a to host b loses packets, only the mesh sees it. A *sample* passes that
-//! to the member as its `Condition`, which the other members hear too. In the other direction, the mesh learns who the
-//! voters are, and at which further addresses it can dial each peer.
+//! The mesh of this member's links and the member's state machine do not know each other, but each needs facts that the
+//! other has. If the link from host a to host b loses packets, only the mesh sees it. A *sample* passes that to the
+//! member as its `Condition`, which the other members hear too. In the other direction, the mesh learns who the voters
+//! are, and at which further addresses it can dial each peer.
 //!
-//! Every few seconds a *diagnosis* looks for the same problems (*findings*) as `folkmoot doctor`, so that an operator
-//! who never runs that command still reads of them in the log. For this, the monitor also remembers why dials of
-//! *seeds* have failed. Those are the addresses that were configured to join through.
+//! Every few seconds a *diagnosis* looks for the same problems as `folkmoot doctor`, so that an operator who never runs
+//! that command still reads of them in the log. For this, the monitor also remembers why dials of seeds have failed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};

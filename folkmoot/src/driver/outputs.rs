@@ -7,8 +7,8 @@
 //! saves writes and wake-ups. Events are flushed before most requests are answered. So when Ana's call to rename
 //! herself returns, the events from before that answer are in her stream already.
 //!
-//! The *mesh* is this member's set of links to the others. A *cast* is a program's broadcast that bypasses the member
-//! and the history. A *reader* is a stream of events, and a *user* chats through this member without being one.
+//! A program's casts bypass the member and the history, and go straight to the mesh of links. Each reader is one stream
+//! of events.
 
 use std::pin::pin;
 use std::sync::Arc;

@@ -2,7 +2,7 @@
 //!
 //! The driver never waits on behalf of a caller. When Ana's program appends an entry to the history, for example, the
 //! driver passes it to the member, keeps her channel here under the entry's id, and goes on. Once the group has
-//! *confirmed* the entry, which gives it its *index* in the history, [`Replies::handle_entries`] sends her that index.
+//! confirmed the entry at an index, [`Replies::handle_entries`] sends her that index.
 //!
 //! Each `await_*` method registers a caller, and each `handle_*` method answers those whom an output concerns. A caller
 //! may have stopped waiting, so a failure to send is ignored. If the member ends first, the channels are dropped, which

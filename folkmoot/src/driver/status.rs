@@ -1,8 +1,8 @@
 //! Describes a running member, for `Node::status` and the command `folkmoot status`.
 //!
-//! Suppose that Ana wants to know why nothing is confirmed. The *group* (the state machine for membership, election and
-//! log) knows who leads and which voters are missing. The *mesh* (this member's connections) knows who has a link to
-//! whom, and the storage knows the disk. This module puts the three together, and gives her names in place of ids.
+//! Suppose that Ana wants to know why nothing is confirmed. The group's state machine knows who leads and which voters
+//! are missing. The mesh of connections knows who has a link to whom, and the storage knows the disk. This module puts
+//! the three together, and gives her names in place of ids.
 
 use std::iter;
 

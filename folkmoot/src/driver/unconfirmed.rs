@@ -1,9 +1,8 @@
 //! Adds the messages that are not confirmed yet to a page of the history, or to the results of a search.
 //!
-//! A message gets its *index*, its position in the history, when a majority of the voters has *confirmed* it. Until
-//! then it waits in the *pool*, in memory. If Ana writes while her group has no majority, that can last for hours, and
-//! she still expects a search to find her message. A page of such messages has no index to continue from, so
-//! [`Query::Beyond`] continues from a message's id.
+//! A message gets its index in the history when a quorum has confirmed it. Until then it waits in the pool, in memory.
+//! If Ana writes while her group has no majority, that can last for hours, and she still expects a search to find her
+//! message. A page of such messages has no index to continue from, so [`Query::Beyond`] continues from a message's id.
 //!
 //! A query is split into one for the confirmed history and a part of the pool, and the two results are joined. The pool
 //! and the log are copied in the same turn of the driver, so a message that is being confirmed is in exactly one.

@@ -1,4 +1,4 @@
-//! Keeps track of the *users* of this member: people who chat through it without being members themselves.
+//! Keeps track of the users of this member: people who chat through it without being members themselves.
 //!
 //! When Dora connects, for example through the gateway, her front end calls `Node::add_user`. The group's leader must
 //! admit her name, so that call waits here for the answer. Afterwards this module passes her private messages to her

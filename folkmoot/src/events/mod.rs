@@ -23,7 +23,7 @@ use futures::Stream;
 use futures::task::AtomicWaker;
 use group::{Event, News};
 
-/// The number of events at which the member stops reading its links: a hundred kilobytes of lines of usual length.
+/// The number of events at which the member stops reading its links: a hundred kilobytes of messages of usual length.
 const FULL: usize = 1024;
 
 /// The number of bytes of text and casts at which the member stops reading its links.

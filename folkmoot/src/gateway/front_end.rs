@@ -56,9 +56,9 @@ enum Happening {
 enum Outcome {
     Admission(PeerId, Result<(User, PrivateLines), UserRefusal>),
     Done(PeerId, Result<(), String>),
-    /// A private line is on its way to a member.
+    /// A private message is on its way to a member.
     Sent(PeerId, String, BoxFuture<'static, Result<Delivery, Ended>>),
-    /// The fate of a private line.
+    /// The fate of a private message.
     Delivery(PeerId, String, Result<Delivery, Ended>),
     Members(Vec<Member>),
 }
@@ -186,7 +186,7 @@ impl FrontEnd {
         }
     }
 
-    /// Delivers a private line behind everything that has happened so far.
+    /// Delivers a private message behind everything that has happened so far.
     async fn deliver(&mut self, to: PeerId, line: PrivateLine) {
         self.show_events(None).await;
         let private = line.private().clone();

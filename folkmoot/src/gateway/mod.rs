@@ -78,9 +78,9 @@ pub(crate) enum GroupRequest {
     Admit(PeerId, Name),
     /// Takes a client that is gone out of the chat, for a reason that everybody hears.
     Drop(PeerId, Unreachable),
-    /// Says a line. [`Gateway::handle_done`] takes the outcome.
+    /// Says a message. [`Gateway::handle_done`] takes the outcome.
     Say(PeerId, String),
-    /// Sends a private line. [`Gateway::handle_done`] takes the outcome, once the line is on its way.
+    /// Sends a private message. [`Gateway::handle_done`] takes the outcome, once the message is on its way.
     Direct { from: PeerId, to: String, text: String },
     /// Asks for the members. [`Gateway::handle_members`] takes the answer.
     List,

@@ -4,8 +4,8 @@
 //! cast should arrive soon, while a flood needs few and long writes. So there are two ways:
 //!
 //! - A program casts once a second. Its own thread sends the cast, which spares it a change of threads.
-//! - A program casts in a loop. The casts gather in one batch, and the driver (the member's event loop) sends them in
-//!   one write. While that batch is full, the program waits.
+//! - A program casts in a loop. The casts gather in one batch, and the member's driver sends them in one write. While
+//!   that batch is full, the program waits.
 
 use std::future::poll_fn;
 use std::sync::{Mutex, MutexGuard, PoisonError};

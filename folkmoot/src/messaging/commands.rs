@@ -1,11 +1,11 @@
-//! The requests to send a message or to manage a user, on their way to the driver (the member's event loop).
+//! The requests to send a message or to manage a user, on their way to the member's driver.
 //!
 //! Only the driver may touch the member, so other tasks put a request into a channel, along with a channel for the
 //! answer. When Ana's program calls `Node::say("hi")`, that is a [`Submit`] with one text. The driver runs it, and
 //! answers with the message's id.
 //!
 //! A `Submit` may also have many texts, which spares `Node::say_all` a round trip for each. If the backlog of
-//! unconfirmed messages fills up halfway, the `Submit` keeps its place, and the driver runs the rest later.
+//! unconfirmed messages fills up halfway, the `Submit` keeps its turn, and the driver runs the rest later.
 
 use std::iter::Peekable;
 use std::vec;

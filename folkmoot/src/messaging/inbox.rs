@@ -1,9 +1,8 @@
 //! Passes private messages to the users of this member, and reports whether each has arrived.
 //!
-//! A *user* chats through a member without being one, as a client of the gateway does. When Ana writes to the user
-//! Dora, the message has not arrived just because Dora's member has it: Dora's connection may break first. So the
-//! program gets a [`PrivateLine`], and accepts it once it has passed it on. Only then is Ana told that it was
-//! delivered.
+//! When Ana writes to Dora, who chats through a member's gateway, the message has not arrived just because Dora's
+//! member has it: Dora's connection may break first. So the program gets a [`PrivateLine`], and accepts it once it has
+//! passed it on. Only then is Ana told that it was delivered.
 //!
 //! The report is sent when the `PrivateLine` is dropped, so every message has exactly one, however it ends.
 
@@ -17,13 +16,14 @@ use overlay::PeerId;
 
 use crate::notice::{Notice, Notices};
 
-/// The most private lines that wait for one user. All clients of a gateway may write to one of them at the same moment.
+/// The most private messages that wait for one user. All clients of a gateway may write to one of them at the same
+/// moment.
 const MAX_PRIVATE_LINES: usize = 1024;
 
-/// A private line to a user of this member.
+/// A private message to a user of this member.
 ///
 /// The author hears that it was delivered when the program calls [`accept`](Self::accept). If the program drops the
-/// line instead, the author hears after a while that nobody knows.
+/// message instead, the author hears after a while that nobody knows.
 #[derive(Debug)]
 pub struct PrivateLine {
     private: Private,
@@ -35,12 +35,12 @@ pub struct PrivateLine {
 }
 
 impl PrivateLine {
-    /// Returns the line.
+    /// Returns the message.
     pub fn private(&self) -> &Private {
         &self.private
     }
 
-    /// Acknowledges the line: the user has it, or will certainly get it.
+    /// Acknowledges the message: the user has it, or will certainly get it.
     pub fn accept(mut self) {
         self.taken = true;
     }
@@ -52,8 +52,8 @@ impl Drop for PrivateLine {
     }
 }
 
-/// The private lines to one user, in order. The stream ends when the user or its member has left. At most 1,024 lines
-/// wait in it; more count as not delivered.
+/// The private messages to one user, in order. The stream ends when the user or its member has left. At most 1,024
+/// messages wait in it; more count as not delivered.
 #[derive(Debug)]
 pub struct PrivateLines(mpsc::Receiver<PrivateLine>);
 
@@ -65,7 +65,7 @@ impl Stream for PrivateLines {
     }
 }
 
-/// The driver's end of the private lines to one user.
+/// The driver's end of the private messages to one user.
 #[derive(Debug)]
 pub(crate) struct Inbox {
     lines: mpsc::Sender<PrivateLine>,
@@ -79,10 +79,10 @@ impl Inbox {
         (Self { lines: sender, notices }, PrivateLines(lines))
     }
 
-    /// Delivers a line. Its outcome follows as a [`Notice`].
+    /// Delivers a message. Its outcome follows as a [`Notice`].
     pub(crate) fn push(&mut self, direct: Direct) {
         let Direct { private, sender, .. } = direct;
-        // A line that finds no room is dropped, and its drop reports that.
+        // A message that finds no room is dropped, and its drop reports that.
         let _ = self.lines.try_send(PrivateLine { private, sender, taken: false, notices: self.notices.clone() });
     }
 }

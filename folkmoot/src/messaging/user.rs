@@ -3,12 +3,10 @@
 //! Such a *user* may be a client of the gateway, a guest in a browser, or somebody in another chat that a program
 //! relays. As members they would each need links to everybody, and would vote. As users they add nothing but a name.
 //!
-//! Suppose that Dora connects. [`Users::add`] asks the driver (the member's event loop) to have the leader admit her
-//! name, and returns her handle, a [`User`]. The handle reaches the driver through three channels, which all users
-//! share:
+//! Suppose that Dora connects. [`Users::add`] asks the member's driver to have the leader admit her name, and returns
+//! her handle, a [`User`]. The handle reaches the driver through three channels, which all users share:
 //!
-//! - Her public messages, called *lines* here, wait in a bounded one. The driver stops reading it while the group
-//!   cannot take more messages.
+//! - Her public messages wait in a bounded one. The driver stops reading it while the group cannot take more messages.
 //! - Her other commands, such as a private message, have a bounded one of their own, so that they go on meanwhile.
 //! - Her end is a notice, in one without a bound, because it is sent by a `Drop`, which cannot wait for room.
 
@@ -131,7 +129,7 @@ impl User {
         &self.name
     }
 
-    /// Sends a line to everyone in the user's name, as [`Node::say`](crate::Node::say) does for the member.
+    /// Sends a message to everyone in the user's name, as [`Node::say`](crate::Node::say) does for the member.
     ///
     /// # Errors
     ///
@@ -149,8 +147,8 @@ impl User {
         Ok(())
     }
 
-    /// Sends a private line in the user's name. Resolves when the line is on its way, to a future for its delivery. So
-    /// the user's next line need not wait for the receiver.
+    /// Sends a private message in the user's name. Resolves when the message is on its way, to a future for its
+    /// delivery. So the user's next message need not wait for the receiver.
     ///
     /// # Errors
     ///

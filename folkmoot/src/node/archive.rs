@@ -4,7 +4,7 @@
 //! one. Suppose that Ana asks for the last 50 messages, and ten of those are retracted. [`Archive::posts`] then takes
 //! these steps:
 //!
-//! 1. It waits until the member has its peers' *facts*, the changes that spread beside the log. Retractions are among
+//! 1. It waits until the member has its peers' facts, the changes that spread beside the log. Retractions are among
 //!    them, so a newcomer would otherwise show a retracted text.
 //! 2. It reads 50 messages, adds to each its annotation (what it replies to, and its file), and drops the hidden ones.
 //! 3. It reads on until the page is full again.
@@ -497,7 +497,7 @@ impl Archive<'_> {
         }
     }
 
-    /// Adds the annotations to some lines, and says which of them are hidden.
+    /// Adds the annotations to some messages, and says which of them are hidden.
     pub(super) async fn reveal(self, lines: Vec<Line>) -> Result<Vec<(Post, Option<Hidden>)>, HistoryError> {
         let ids = lines.iter().map(|line| line.message.id).collect();
         let stored = self.0.call(|cx| Some(cx.outputs.storage.as_ref()?.archive().0.annotations(ids))).await?;

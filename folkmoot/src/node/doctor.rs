@@ -1,4 +1,4 @@
-//! Gathers the *findings* of `folkmoot doctor`: problems, each with its remedy.
+//! Gathers the problems that `folkmoot doctor` reports, each with its remedy.
 //!
 //! The rules are in `crate::status`. This module fetches the facts that take a while, side by side and without holding
 //! up the member. [`Node::diagnose`] covers what this member sees, and audits its own disk.

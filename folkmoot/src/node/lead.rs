@@ -1,12 +1,11 @@
 //! The methods of [`Node`] for a service that works only while it leads, and for changing its group.
 //!
 //! Being elected is not enough to work safely, because a leader that is cut off does not know that it has been
-//! replaced. So the work needs the *lease*, which expires unless a majority keeps renewing it. If three replicas call
+//! replaced. So the work needs the lease, which expires unless a majority keeps renewing it. If three replicas call
 //! [`Node::leading`], one gets a guard of the lease, and the others wait until it dies or [steps
 //! down](Node::step_down).
 //!
-//! The other methods raise the group's *level*, which is the version of the rules that it follows, and change the
-//! number of its voters.
+//! The other methods raise the level, or version, of the group's rules, and change the number of its voters.
 
 use std::collections::BTreeMap;
 

@@ -1,6 +1,6 @@
 //! [`Node`], the handle through which a program uses its running member.
 //!
-//! The member itself belongs to one task, the *driver*, and there is no lock around it. So a `Node` holds little more
+//! The member itself belongs to one task, the driver, and there is no lock around it. So a `Node` holds little more
 //! than channels to that task. `Node::leader`, for example, sends it a closure that reads the leader, and waits for the
 //! result. The private methods at the end of this file are the ways to do that: `call` for a result that is there at
 //! once, and `ask` and its variants for one that comes later.
@@ -235,11 +235,11 @@ impl Node {
         &self.about.admitted_with
     }
 
-    /// Sends a line to everyone: at once to all reachable members, and to the others as soon as they are reachable.
+    /// Sends a message to everyone: at once to all reachable members, and to the others as soon as they are reachable.
     ///
-    /// Resolves when the line is on its way; [`Event::Confirmed`](crate::Event::Confirmed) follows when it has its
-    /// place. The call waits while some member's queue is full, for `timeout` at most. It also waits while this
-    /// member's backlog of unconfirmed lines is full (1,000 lines or 1 MiB; without a quorum, 10,000 or 4 MiB).
+    /// Resolves when the message is on its way; [`Event::Confirmed`](crate::Event::Confirmed) follows when it has its
+    /// index. The call waits while some member's queue is full, for `timeout` at most. It also waits while this
+    /// member's backlog of unconfirmed messages is full (1,000 messages or 1 MiB; without a quorum, 10,000 or 4 MiB).
     ///
     /// # Errors
     ///
@@ -251,10 +251,10 @@ impl Node {
         said.await
     }
 
-    /// Says many lines in their order, at less cost than a call of [`say`](Self::say) for each. Returns the lines that
-    /// were said. An error is that of the next line, and no later one was said either.
+    /// Says many messages in their order, at less cost than a call of [`say`](Self::say) for each. Returns the messages
+    /// that were said. An error is that of the next message, and no later one was said either.
     ///
-    /// If you drop the future, up to 1,000 more lines may still be said.
+    /// If you drop the future, up to 1,000 more messages may still be said.
     pub async fn say_all(&self, texts: Vec<String>) -> (Vec<MessageId>, Result<(), SayError>) {
         let mut said = Vec::with_capacity(texts.len());
         let mut texts = texts.into_iter().peekable();
@@ -275,14 +275,14 @@ impl Node {
         }
     }
 
-    /// Appends a program's own entry to the group's history: bytes, and a number for their kind. Resolves to its place
+    /// Appends a program's own entry to the group's history: bytes, and a number for their kind. Resolves to its index
     /// when it is confirmed, however long that takes. Every member gets all entries once and in the same order, as
     /// [`Event::Entry`](crate::Event::Entry). The entry stays on its way even if you drop the future.
     ///
     /// # Errors
     ///
     /// The entry is too long, the backlog is full, or the member has left. After a long absence the member may learn
-    /// that the entry is confirmed, but not its place: [`AppendError::Unplaced`].
+    /// that the entry is confirmed, but not its index: [`AppendError::Unplaced`].
     ///
     /// With fixed voters, an entry that still waits when this member gives up its history after a takeover is dropped.
     /// The error is then [`AppendError::Dropped`], or [`AppendError::Unknown`]
@@ -298,7 +298,7 @@ impl Node {
         .await?
     }
 
-    /// Returns programs' own entries from a place on, in order: at most `most`, and at most 10,000.
+    /// Returns programs' own entries from an index on, in order: at most `most`, and at most 10,000.
     ///
     /// # Errors
     ///
@@ -308,7 +308,7 @@ impl Node {
         self.ask(move |cx, reply| cx.entries(from, most, reply)).await?
     }
 
-    /// Waits until this member has confirmed the history up to a place. Later reads are at least as new. The place
+    /// Waits until this member has confirmed the history up to an index. Later reads are at least as new. The index
     /// comes from another member, or from [`append`](Self::append).
     ///
     /// # Errors
@@ -319,7 +319,7 @@ impl Node {
     }
 
     /// Goes on without voters that cannot be reached, for a person who knows that they are dead. `lost` must name
-    /// exactly these. If they live, the lines that they confirm meanwhile lose their places when they are back.
+    /// exactly these. If they live, the messages that they confirm meanwhile lose their indexes when they are back.
     ///
     /// # Errors
     ///
@@ -355,7 +355,7 @@ impl Node {
     }
 
     /// Sends bytes to every reachable member, at most once. No member keeps them: this is for programs that want speed
-    /// and no history. The casts of one member arrive in order, but a line may overtake them.
+    /// and no history. The casts of one member arrive in order, but a message may overtake them.
     ///
     /// The call waits while a member's queue is full, for `timeout` at most. Then the transport closes that link.
     ///
@@ -402,7 +402,7 @@ impl Node {
     /// to another chat adds one for each person there, and the gateway one for each client.
     ///
     /// All members see the user join and leave, like any member. It has no part in elections, and no vote. Private
-    /// lines to it come with the stream. If this member dies, its users leave the chat. [`User`] has an example.
+    /// messages to it come with the stream. If this member dies, its users leave the chat. [`User`] has an example.
     ///
     /// # Errors
     ///

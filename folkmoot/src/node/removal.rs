@@ -2,7 +2,7 @@
 //!
 //! A removal bans an id. But if Ana removes Cy, he still has the group's secret, and can make a new id in a second. So
 //! in a group of laptops, [`Removals::end_invitations`] also writes down the ids that Ana's member knows, without his.
-//! The secret then admits only those on that list, the *roll*, and anybody else needs a new invitation.
+//! The secret then admits only those on that list, the roll, and anybody else needs a new invitation.
 //!
 //! A peer can thus be kept out by a ban or by the roll, and [`Node::allow`] lifts both. Decision 48 in `docs/decisions`
 //! has the design.

@@ -1,7 +1,7 @@
 //! Manages the rooms of the chat, and reads the messages of one.
 //!
 //! A room is only a label on messages in the one history: what Ana says in `db` is sent as `[#db] disk full`. The list
-//! of rooms spreads beside the log, as *facts* that members pass to each other, so a change needs no leader or quorum.
+//! of rooms spreads beside the log, as facts that members pass to each other, so a change needs no leader or quorum.
 //!
 //! A member that has just joined has no facts yet, and would call every room unknown. So all methods but
 //! [`Rooms::known`] first wait for them.

@@ -5,7 +5,7 @@
 //! message with `node.speaker().replying_to(id).say("on it")`. The room becomes a label in the text. What the message
 //! replies to, its key and its file travel beside it, as its *annotation*.
 //!
-//! A retraction does not go through the log. It spreads as a *fact*, which members pass to each other, so it needs no
+//! A retraction does not go through the log. It spreads as a fact, which members pass to each other, so it needs no
 //! quorum. The methods that make one `settle` it: they wait until a disk has it, and return the members that it has not
 //! reached yet.
 

@@ -2,7 +2,7 @@
 //!
 //! People name a message by its index, as in `#52`, but it gets one only when the group confirms it. Without a quorum,
 //! Ana could not reply to what Ben has just written. So her terminal shows such a message with a *handle*, a short name
-//! like `%kqxvtr`, and finds it again through this module. Unconfirmed messages wait in the *pool*, which the terminal
+//! like `%kqxvtr`, and finds it again through this module. Unconfirmed messages wait in the pool, which the terminal
 //! can also list.
 
 use std::collections::BTreeSet;

@@ -1,13 +1,13 @@
 //! The guard that a program holds while it works as the leader.
 //!
-//! Only the holder of the *lease* may work, and the lease ends at a deadline unless a majority renews it. A [`Leading`]
+//! Only the holder of the lease may work, and the lease ends at a deadline unless a majority renews it. A [`Leading`]
 //! shows the program that deadline, and shows the member that the work may still be running.
 //!
 //! Suppose that host a steps down. Its member ends the guard's time, so `lost` resolves. The program stops its work and
 //! drops the guard, which sends the member a notice. Only then does the lease pass on, or else when the time for
 //! stopping is over. So the two hosts never work at once.
 //!
-//! [`Guards`] is the other end, at the driver (the member's event loop).
+//! [`Guards`] is the other end, at the member's driver.
 
 use std::fmt::Display;
 use std::sync::{Arc, OnceLock};

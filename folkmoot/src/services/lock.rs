@@ -4,9 +4,9 @@
 //! program that deadline, and releases the lock when it is dropped.
 //!
 //! Suppose that Ana's program waits for the lock `migration`. Its request has a [`Ticket`], and [`Locks`], the other
-//! end at the driver (the member's event loop), keeps her channel under the ticket's number. When the member reports
-//! the grant, the ticket moves into her `Lock`. So the same drop tells the member that she has stopped waiting, or that
-//! she has finished.
+//! end at the member's driver, keeps her channel under the ticket's number. When the member reports the grant, the
+//! ticket moves into her `Lock`. So the same drop tells the member that she has stopped waiting, or that she has
+//! finished.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -155,8 +155,7 @@ impl Extras {
         if self.never_founds() && config.leaders.is_empty() && !has_group {
             return Err(if self.is_observer { StartError::NothingToObserve } else { StartError::NothingToJoin });
         }
-        // The initial configuration lists the founders of a group with fixed voters, so it has their number at the
-        // founding.
+        // The initial configuration lists the founders, so it tells the number of voters at the founding.
         let stored =
             saved.and_then(|saved| saved.initial_config.as_ref()).map(|initial_config| initial_config.founders().len());
         let path = || config.data_dir.clone().unwrap_or_default();

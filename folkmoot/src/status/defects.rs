@@ -5,7 +5,7 @@
 //! voters there are.
 //!
 //! Members tell each other of damage, and [`diagnose`] reports that. The other functions report what only this member
-//! knows, above all from its *audit*, which reads the whole store to find damage.
+//! knows, above all from its audit, which reads the whole store to find damage.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -62,13 +62,13 @@ pub struct Status {
     pub epoch: u64,
     /// The number of reachable members, this one included.
     pub members: usize,
-    /// The number of confirmed places in the history, as far as this peer knows.
+    /// The number of confirmed entries in the history, as far as this peer knows.
     pub confirmed: u64,
-    /// The number of lines that wait to be confirmed.
+    /// The number of messages that wait to be confirmed.
     pub unconfirmed: usize,
     /// The number of members that vote on confirmations, lost ones included.
     pub voters: usize,
-    /// True if the group can confirm lines.
+    /// True if the group can confirm messages.
     pub quorum: bool,
     /// The voters that cannot be reached.
     pub missing: Vec<Name>,

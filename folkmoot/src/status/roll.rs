@@ -1,4 +1,4 @@
-//! Compares the members that this one knows with the *roll*, on which a removal among laptops has left some (pure).
+//! Compares the members that this one knows with the roll, on which a removal among laptops has left some (pure).
 //!
 //! Ana removes Cy, and has not heard that Eve has joined at Ben's laptop. Nothing tells Eve from Cy under another name.
 //! So she stays out until a member confirms her, and both sides must learn that. See decision 48 in `docs/decisions`.

@@ -1,4 +1,4 @@
-//! The findings of `folkmoot doctor` about a group's *work*, which is what only its leader should do (pure).
+//! The findings of `folkmoot doctor` about the work that only a group's leader should do (pure).
 //!
 //! A group can have a leader and a quorum while its job runs nowhere, as when every host fails its check. Even one such
 //! host leaves the job with a standby fewer. The member judges the state of the work, and this module turns that into

@@ -2,8 +2,7 @@
 //!
 //! The member must not wait for its disk. Suppose that host b returns after a day, and needs entries that its leader
 //! has only on the disk. The leader's storage queues a [`Job::ReadForPeer`], and starts it once the earlier writes are
-//! done. The job's future yields a [`Done::ReadForPeer`], which the driver (the member's event loop) takes as an input
-//! in a later turn.
+//! done. The job's future yields a [`Done::ReadForPeer`], which the member's driver takes as an input in a later turn.
 //!
 //! A job never returns an error. Each says in its result what the member should make of a failure.
 

@@ -1,8 +1,8 @@
 //! The write-behind cache of unconfirmed messages.
 //!
-//! A message must survive a restart even while the group cannot confirm it, so the disk has a table for such messages,
-//! the *pool*. But most are confirmed almost at once, and are then stored in the log anyway. So changes to the pool
-//! gather here until the storage takes them as one batch.
+//! A message must survive a restart even while the group cannot confirm it, so the disk has a table for this pool of
+//! waiting messages. But most are confirmed almost at once, and are then stored in the log anyway. So changes to the
+//! pool gather here until the storage takes them as one batch.
 //!
 //! If Ana's message is confirmed before that, it is added here and removed again, and costs no write. If her group has
 //! no quorum, the next batch writes it, and a batch after its confirmation deletes it.

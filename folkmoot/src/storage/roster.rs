@@ -1,8 +1,8 @@
 //! Encodes what a member stores along with the roster: the newest epoch, and the register of removed members.
 //!
-//! The epoch numbers the leaders' terms. The register has the decisions to remove a member or to let it back in. If Ana
-//! removes Eve and then restarts, only the stored register keeps Eve out. That must also hold after an upgrade, so
-//! every form that a release has written is still read.
+//! The register has the decisions to remove a member or to let it back in. If Ana removes Eve and then restarts, only
+//! the stored register keeps Eve out. That must also hold after an upgrade, so every form that a release has written is
+//! still read.
 
 use bytes::Bytes;
 use election::Epoch;

@@ -1,8 +1,8 @@
 //! Requests from one member to another, for files, snapshots and guests' commands.
 //!
 //! Transfers run on threads of their own, and their bytes must not delay the member's timers. So requests and answers
-//! go straight to the links, and any thread can send them. Only incoming ones pass through the driver (the member's
-//! event loop), which hands them to [`Exchange::handle_envelope`].
+//! go straight to the links, and any thread can send them. Only incoming ones pass through the member's driver, which
+//! hands them to [`Exchange::handle_envelope`].
 //!
 //! Suppose that host a wants a chunk from host b. [`Exchange::ask`] sends an *envelope*: a tag that names the service,
 //! then the request's number and its content. At b it waits in the queue of that tag. The answer has the same number,

@@ -1,9 +1,9 @@
 //! Tells a starting member who is behind its seeds, so that a group with fixed voters can be founded.
 //!
-//! The *seeds* are the addresses in `--leader`. With `--voters 3`, a group is founded only when they lead to exactly
-//! three members without a history. A looser rule would let a host that has lost its disk found a second group beside
-//! the first. The crate `group` decides that, but it does no I/O, so this module looks up the names and asks the
-//! transport who has answered where.
+//! With `--voters 3`, a group is founded only when the seeds in `--leader` lead to exactly three members without a
+//! history. A looser rule would let a host that has lost its disk found a second group beside the first. The crate
+//! `group` decides that, but it does no I/O, so this module looks up the names and asks the transport who has answered
+//! where.
 //!
 //! Suppose that all three hosts have the one seed `db:9000`, a name with three addresses. A seed leads to only one
 //! peer, so [`follow`] dials each address as a seed of its own. It then keeps giving the group a list like this:

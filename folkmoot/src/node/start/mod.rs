@@ -4,10 +4,9 @@
 //!
 //! 1. It checks the settings, and opens the data directory, which has the member's identity and the addresses of its
 //!    group.
-//! 2. It listens under that identity. The result is the *mesh*, the member's links to the others.
+//! 2. It listens under that identity. The result is the mesh of the member's links to the others.
 //! 3. It starts the parts beside the driver: files, the state machine and the gateway.
-//! 4. It creates the member from what the disk has kept, dials its *seeds* (the addresses to join through), and spawns
-//!    the driver.
+//! 4. It creates the member from what the disk has kept, dials its seeds, and spawns the driver.
 //! 5. It waits until the group has admitted the member, or the member has founded one.
 //!
 //! Suppose that step 2 fails because the port is taken, and Ana's program tries again at once with another. The

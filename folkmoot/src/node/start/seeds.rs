@@ -1,8 +1,7 @@
 //! A member's first steps on the network: it listens, and dials its seeds and the members of its last run.
 //!
-//! *Seeds* are the addresses to join through, and whoever answers at one is welcome. A remembered address is dialled
-//! only for the member that had it. So when Ana restarts without any `--leader`, her member still finds Ben's where it
-//! was last time.
+//! Whoever answers at the address of a seed is welcome. A remembered address is dialled only for the member that had
+//! it. So when Ana restarts without any `--leader`, her member still finds Ben's where it was last time.
 //!
 //! Laptops get their addresses anew from each network, so Ben's may by then be Cy's. A laptop therefore also dials its
 //! latest remembered addresses as seeds: see [`dial_for_anybody`].

@@ -1,7 +1,7 @@
 //! The driver's end of a program's state machine, which runs on a thread of its own.
 //!
-//! The driver is the member's event loop, and must not wait for the machine or for the group. So it keeps each caller
-//! here under the number of a request. When Ana's program submits a write:
+//! The member's driver must not wait for the machine or for the group. So it keeps each caller here under the number of
+//! a request. When Ana's program submits a write:
 //!
 //! 1. [`Link::handle`] gives the entry to the member, which sends it once there is a quorum and room in the backlog.
 //! 2. [`Link::finish_write`] gets the entry's id, and hands Ana on to the machine's thread.

@@ -1,4 +1,4 @@
-//! Why a file was not sent or fetched.
+//! The reasons why a shared file was not sent or fetched.
 
 use std::io;
 use std::path::PathBuf;

@@ -3,7 +3,7 @@
 //! Files are too large for the log, so a message carries only a file's id, which follows from its content. When Ana
 //! sends a photo, [`Files::import`] puts it into her member's *blob store*, and two other members copy it. When Ben
 //! opens it, [`Files::fetch`] reads it from his own store or from any holder, and verifies each chunk against the
-//! file's *manifest*, the list of its hashes.
+//! file's manifest, the list of its hashes.
 //!
 //! Each transfer has a thread of its own, because it hashes and waits for a disk. The member's timers and links never
 //! wait for one.

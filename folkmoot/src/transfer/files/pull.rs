@@ -1,7 +1,7 @@
 //! Reads the chunks of a file, verified and in order, from wherever it can be had.
 //!
 //! The source is this member's own store if that has the file, and otherwise the first holder to answer. Each chunk is
-//! checked against the file's *manifest*, the list of its hashes, so any source can continue where another has stopped.
+//! checked against the file's manifest, the list of its hashes, so any source can continue where another has stopped.
 //!
 //! Suppose that host a reads from b, which dies after chunk 7. Host a asks everybody again, and gets chunk 8 from c. It
 //! may return to a holder that was only out of reach, but never to one that has answered wrongly.

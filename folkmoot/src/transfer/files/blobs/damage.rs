@@ -1,7 +1,7 @@
 //! Tells whether a copy of a file on the disk is still intact.
 //!
-//! Beside each copy lies its *manifest*, which has its size and the hash of each chunk, and from which its id follows.
-//! So the check reads the copy, builds the manifest again, and compares the id. If one byte of the content has flipped,
+//! Beside each copy lies its manifest, which has its size and the hash of each chunk, and from which its id follows. So
+//! the check reads the copy, builds the manifest again, and compares the id. If one byte of the content has flipped,
 //! the id differs, and the copy is damaged. If only the stored manifest has rotted, the id still fits.
 
 use std::fs::{self, File};
