@@ -1,4 +1,11 @@
 //! The log's answer to a pull for records that have left the pool (pure).
+//!
+//! Suppose that two groups with different logs meet, and Ben's member asks for Ana's messages 0 to 99. Ana's group has
+//! confirmed them, so they have left its pools of unconfirmed records. Ben's log does not bring them either, and
+//! without them he could not see her message 100. So the answer is gathered from the entries of the log.
+//!
+//! An answer has a size limit. It therefore also says, for each author's session, where the next pull should begin.
+//! That is beyond the wanted records if the log lacks them too, so that the asker does not wait for them for ever.
 
 use std::collections::BTreeMap;
 use std::ops::Range;

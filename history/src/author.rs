@@ -1,4 +1,9 @@
 //! The authors of records, and the ids that follow from them.
+//!
+//! A record names its author, and belongs to a session, the numbered sequence of records from one run of a program. If
+//! the two were independent, a record in Ben's session could name Ana as its author. So the session's id is a hash of
+//! the peer's id and its run, and every receiver can check that they fit. The id of a user who chats through that peer,
+//! for example in a browser, is derived from the peer's id for the same reason.
 
 use serde::{Deserialize, Serialize};
 use uuid::{Builder, Uuid};

@@ -1,4 +1,11 @@
-//! Records in a row: one stamp and one buffer for all of them, on the wire and in memory.
+//! Packs consecutive records of one author, so that they share one stamp and one buffer, on the wire and in memory.
+//!
+//! Each record, such as a chat message, has a stamp: its id, its author, its Lamport time and the records that it
+//! follows. That can be larger than a short text. If a program says a thousand messages in a row, all their stamps
+//! follow from the first one. So a [`Batch`] stores only that, and the pool and the log handle the thousand as one
+//! value.
+//!
+//! This is compression alone. Each record keeps an id of its own, and [`Batch::records`] gives them back one by one.
 
 use std::fmt;
 use std::ops::Range;
@@ -21,8 +28,8 @@ const BATCH_OVERHEAD: usize = 200;
 /// Records that an author said one after the other, with nothing new between them. There is at least one.
 ///
 /// Only the first record has a stamp. Each other one has the next number, the next Lamport time and the same last
-/// place. It has no heads, because it follows only the record before it. So a batch can be cut between any two records,
-/// and its parts share the bodies.
+/// confirmed index. It has no heads, because it follows only the record before it. So a batch can be cut between any
+/// two records, and its parts share the bodies.
 #[derive(Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(try_from = "Unchecked")]
 pub struct Batch {
@@ -234,12 +241,12 @@ impl Batch {
         })
     }
 
-    /// Returns the bodies of the records without the records.
+    /// Returns the bodies alone, without building the records.
     pub fn into_bodies(self) -> Bodies {
         Bodies(self.bodies)
     }
 
-    /// Returns some of the records, counted from 0, or `None` if there are none at these places.
+    /// Returns some of the records, counted from 0, or `None` if there are none at these positions.
     pub(crate) fn slice(&self, records: Range<u64>) -> Option<Self> {
         let Range { start, end } = records.start..records.end.min(self.count());
         if start >= end {

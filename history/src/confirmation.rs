@@ -1,4 +1,13 @@
-//! What the log's decisions do to the pool, and the order in which the application hears of both.
+//! Applies the log's decisions to the pool of unconfirmed records, and tells the application of both in a consistent
+//! order.
+//!
+//! Usually the pool has shown Ana's message to the application before the log decides it, and the decision only takes
+//! it out of the pool. But her message 7 may first arrive with the log, while her message 8 already waits for it. The
+//! application must then get 7 once, as part of the decision, and 8 only after that. So the events of pool and log are
+//! merged here.
+//!
+//! Records also go the other way. If the log drops entries, because another leader's log or another history has won,
+//! they return to the pool, from which they can be confirmed again.
 
 use std::collections::VecDeque;
 use std::time::Instant;
@@ -117,7 +126,7 @@ impl<P: Peer> Confirmation<'_, P> {
         (unseen, later)
     }
 
-    /// Skips the records of a session below `to`, which get no place because no peer has them. If this peer has not
+    /// Skips the records of a session below `to`, which get no index because no peer has them. If this peer has not
     /// shown them, it never will.
     fn leave_out(&mut self, session: Session, to: u64, now: Instant) {
         self.note_fates(session, to, Fate::Skipped);

@@ -9,23 +9,23 @@ use crate::{Batch, Index, MessageId};
 pub enum HistoryEvent<P> {
     /// An event of the pool: records to show, or records that this peer missed.
     Said(Event),
-    /// Entries have their places in the log now: see [`LogEvent::Decided`].
+    /// Entries have their indexes in the log now: see [`LogEvent::Decided`].
     Decided {
-        /// The place of the first entry.
+        /// The index of the first entry.
         index: Index,
         /// The entries.
         piece: Piece<P>,
         /// True if the entries count.
         applies: bool,
-        /// The records that arrived with their places, if there are any. No [`Said`](Self::Said) event brought them
+        /// The records that arrived with their indexes, if there are any. No [`Said`](Self::Said) event brought them
         /// before, so the application has to show them now.
         unseen: Option<Batch>,
     },
-    /// A record lost its place, because this peer gave up its history for another. The record waits for a new place.
+    /// A record lost its index, because this peer gave up its history for another. The record waits for a new index.
     Unconfirmed {
         /// The record's id.
         id: MessageId,
-        /// The place that it had.
+        /// The index that it had.
         was: Index,
     },
     /// A peer sent a record that is not of its author's session. This peer ignores the record.

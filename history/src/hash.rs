@@ -1,4 +1,10 @@
 //! The running hash of the log, and the tombstone with which an [erased](crate::erasure) record keeps its part in it.
+//!
+//! The log is a hash chain, so two members can compare their logs up to an index by comparing 32 bytes. Every release
+//! must compute the same hashes, so the bytes that go into them are written out here, field by field.
+//!
+//! If Ana retracts a password, overwriting its text would change every later hash. So the record's body becomes a
+//! [`Tombstone`], which holds the hashes before and after the original, and the chain steps over it.
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};

@@ -1,4 +1,17 @@
-//! The way of a record from said to confirmed: a pool and a log, joined.
+//! Takes a chat message from its author to its final index, by joining a pool and a log.
+//!
+//! Consensus needs a quorum, but people want to keep talking without one. So each message, called a record, travels in
+//! two ways. Suppose that Ana says "hi":
+//!
+//! 1. [`History::say`] gives the record to her [`Pool`], which sends it to every reachable peer. Their pools show it to
+//!    the application at once.
+//! 2. The leader's pool gets it like any other, and the leader's [`Queue`] proposes it to the replicated [`Log`].
+//! 3. Once a quorum has stored it, [`Confirmation`] takes it out of each pool, and reports its index.
+//!
+//! This module routes each input to the pool or the log, and then calls `pump`, which passes the results of each on to
+//! the other. It does no I/O. The remaining fields of [`History`] deal with the exceptions: records that arrive out of
+//! order (`early`, `stranded`), thin links (`flow`), records that the leader need not send again (`naming`, `inbox`),
+//! and writes that must not pass between groups whose logs have forked (`withholding`).
 
 mod erasure;
 
@@ -130,12 +143,12 @@ impl<P: Peer> History<P> {
         self.pump(now);
     }
 
-    /// Limits the records that are offered again after losing their places to those with such bodies.
+    /// Limits the records that are offered again after losing their indexes to those with such bodies.
     pub fn repeat_only(&mut self, is_repeatable: fn(&[u8]) -> bool) {
         self.withholding.filter = WriteFilter(is_repeatable);
     }
 
-    /// Returns true if this record is offered again after losing its place.
+    /// Returns true if this record is offered again after losing its index.
     pub fn repeats(&self, record: &LogRecord) -> bool {
         (self.withholding.filter.0)(&record.body)
     }

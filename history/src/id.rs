@@ -1,4 +1,9 @@
-//! Identifiers: sessions, messages, places in the log, histories and ballots.
+//! Identifiers: sessions, messages, indexes in the log, histories and ballots.
+//!
+//! These are the names by which members refer to the same thing. If Ana's member starts and she writes three messages,
+//! they get the numbers 0 to 2 in a new [`Session`]. Each has its [`MessageId`] at once, without asking anybody. It
+//! gets an [`Index`] only when the group confirms it, and that index holds only within the log that a [`HistoryId`]
+//! names.
 
 use std::cmp::{Ordering, Reverse};
 use std::fmt;
@@ -87,15 +92,15 @@ pub enum ParseMessageIdError {
     Number(#[from] ParseIntError),
 }
 
-/// A place in the log, counted from 1.
+/// A position in the log, counted from 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Index(NonZeroU64);
 
 impl Index {
-    /// The first place.
+    /// The first index.
     pub const FIRST: Self = Self(NonZeroU64::MIN);
 
-    /// Returns the place with this number, or `None` for 0, which is no place.
+    /// Returns the index with this number, or `None` for 0, which is no index.
     pub const fn new(number: u64) -> Option<Self> {
         match NonZeroU64::new(number) {
             Some(number) => Some(Self(number)),
@@ -103,7 +108,7 @@ impl Index {
         }
     }
 
-    /// Returns the place's number, at least 1.
+    /// Returns the index as a number, at least 1.
     pub const fn number(self) -> u64 {
         self.0.get()
     }
@@ -117,8 +122,8 @@ impl fmt::Display for Index {
 
 /// The name of one history. A founder begins number 0, and each takeover begins a greater number.
 ///
-/// Two logs of one history never differ at a place that both have decided. Logs of different histories may differ. They
-/// fork where a takeover left the earlier history, or share nothing if two founders began them.
+/// Two logs of one history never differ at an index that both have decided. Logs of different histories may differ.
+/// They fork where a takeover left the earlier history, or share nothing if two founders began them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct HistoryId<P> {
     /// 0 for a founded history. A takeover takes a number above all that it has heard of.
@@ -142,10 +147,10 @@ impl<P> HistoryId<P> {
 /// One attempt of one leader to settle a log. A greater ballot supersedes a lesser one, and no two leaders share one.
 ///
 /// Ballots order all attempts in all histories. The entries of a leader's log tell its history; the ballot does not. A
-/// leader may lead an old history under a ballot that begins with the history of a failed takeover.
+/// leader may lead an old history under a ballot whose high part is the id of a failed takeover.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Ballot<P> {
-    /// The high part: the greatest history that the leader had heard of. A takeover begins the history of this name.
+    /// The high part: the greatest history id that the leader had heard of. A takeover begins the history with this id.
     pub history_id: HistoryId<P>,
     /// A number above every round that the leader had seen with this high part.
     pub round: u64,

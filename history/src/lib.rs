@@ -10,13 +10,24 @@
 //! and once a second with one random peer. Each pulls the records that it lacks, from the author or from any other peer
 //! that has them. So a record outlives its author as soon as one other peer has it.
 //!
-//! A [`Log`] holds the records that are *confirmed*. Each has one place, the same at every peer, and a quorum of the
+//! A [`Log`] holds the records that are *confirmed*. Each has one index, the same at every peer, and a quorum of the
 //! voters has it on disk. The leader proposes the records. The log is Paxos over whole logs, as its module describes.
 //! [`History`] joins the two: the leader's pool is the queue of records to confirm, and confirmed records leave every
 //! pool.
 //!
 //! Both keep their data in memory, within bounds. A peer that was away for longer than its neighbours remember learns
 //! how many records it missed.
+//!
+//! # Terms
+//!
+//! - A *record* is what an author says: a chat message, or other data of the application.
+//! - A *session* is one run of the program that sends records. It numbers them from 0, and they take effect in that
+//!   order.
+//! - A pool *shows* a record when it delivers it to the application, which need not wait for the confirmation.
+//! - A *history* is a log with one origin, named by a [`HistoryId`]. Agreement holds only within one history. The type
+//!   [`History`] is one member's pool and log, whichever history that log is of.
+//! - A *takeover* begins another history without a quorum, after the missing voters have been declared dead.
+//! - The *weight* of records or entries is roughly their size in bytes.
 //!
 //! # Where to read
 //!
@@ -34,7 +45,8 @@
 //! - **Saving traffic:** `compact` names the records that a follower has instead of sending them again, and `flow`
 //!   pushes less to a peer that has fallen behind.
 //! - **Old messages:** `gaps` has the indexes that a disk lacks before its log.
-//! - **The data:** `say` is one record, `batch` and `bodies` are several in a row, and `id` and `author` identify them.
+//! - **The data:** `record` is one record, `batch` and `bodies` are several in a row, and `id` and `author` identify
+//!   them.
 //!
 //! # No side effects
 //!

@@ -1,6 +1,12 @@
 //! The pool of records that were said and are not confirmed. It spreads them at once, keeps them for late peers, and
 //! shows each record once.
 //!
+//! The replicated log needs a quorum, and the chat must work without one. So when Ana says something, her pool
+//! broadcasts it, and each other pool shows it to its application on arrival. If Ben's laptop was closed, his pool
+//! later compares digests with any other, and pulls the record, even if Ana has gone. The record stays in the pools
+//! until the log has confirmed it. Records are numbered within their *session*, one run of their author's program,
+//! which reveals gaps and repeats.
+//!
 //! Each module is a small table of its own or a part of [`Pool`]. `stream` holds the records of one session, and
 //! `streams` all sessions. `frontier` knows the records that a new record follows, and `causal` the records that wait
 //! for one they follow. `fetches` notes the peers asked for missing records, and `missing` the records that no peer
@@ -94,7 +100,7 @@ pub struct Pool<P> {
     next_exchange: Instant,
     /// True while the pool handles a message from a peer whose log is of another history.
     from_elsewhere: bool,
-    /// The last confirmed place seen.
+    /// The last confirmed index seen.
     after: Option<crate::Index>,
     /// The sessions whose records the pool has shown since the log last asked, some more than once.
     touched: Vec<Session>,

@@ -1,4 +1,12 @@
-//! The part that the log plays when pools pull messages from each other.
+//! Uses the log to decide how pools answer each other's requests for missing messages.
+//!
+//! A pool holds only unconfirmed messages, and pulls those that it lacks from other pools. That alone is not enough.
+//! Suppose that Ben's member pulls messages which this member has confirmed, and so dropped from its pool. If both
+//! follow the same log, that will bring them, and sending them here would only double the traffic. If Ben's log is of
+//! another history, as when two groups meet, it will not bring them, so they are sent from this member's log.
+//!
+//! The pool knows nothing of the log, so the functions that need both are here. A *recap* is the last few messages
+//! before a given one, which a member asks for during a merge instead of waiting for all earlier ones.
 
 use std::time::Instant;
 

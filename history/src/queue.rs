@@ -1,4 +1,15 @@
-//! The leader's queue: the records of its pool that the log gets next.
+//! Picks the records that the leader proposes to the log next.
+//!
+//! Nobody sends the leader a request. Authors broadcast their records, so the leader's pool of unconfirmed records has
+//! them like every other pool, and so has that of the next leader.
+//!
+//! Each author's session must enter the log in the order of its numbers, and an answer should follow its question. So
+//! the queue holds only the next record of each session, and proposes the one with the lowest Lamport time. If Ana's
+//! record 5 has the time 20 and Ben's reply has 21, hers goes first, and her record 6 then joins the queue.
+//!
+//! A session's next record may be lost, for example because only a history that the group has given up had confirmed
+//! it. The leader asks all peers for it. If no pool or disk has it, the leader logs a skip, or the author's later
+//! records would wait for ever.
 
 use std::collections::BTreeSet;
 use std::time::Instant;

@@ -13,7 +13,7 @@ pub struct LogRecord {
     /// The author's Lamport time. It is above that of every record that the author had when it said this one. So it is
     /// also above `id.number`.
     pub lamport: u64,
-    /// The last confirmed place that the author had seen.
+    /// The last confirmed index that the author had seen.
     pub after: Option<Index>,
     /// The records that this one directly follows: the last records shown to the author that no other shown record
     /// followed. At most [`MAX_HEADS`](crate::MAX_HEADS). The author's own previous record always counts, and is left

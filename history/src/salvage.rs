@@ -2,7 +2,7 @@
 //!
 //! The pool offers again only what was still in memory. The disk has all of these *displaced* records. A [`Salvage`]
 //! reads them one page at a time in Lamport order, offers the page to the leader, and reads the next once its own log
-//! has them. It records no progress: the log's exactly-once table says what is done, so after a crash it simply starts
+//! has them. It records no progress: the log's deduplication table says what is done, so after a crash it simply starts
 //! over.
 
 use std::collections::{BTreeMap, VecDeque};
@@ -69,7 +69,7 @@ impl Offer {
 /// The progress of one member through its displaced records.
 #[derive(Clone, Debug)]
 pub struct Salvage<P> {
-    /// The history that this pass is for, and the number of the log's leaps.
+    /// The history that this pass is for, and the number of snapshots that the log has installed.
     history: (Option<HistoryId<P>>, u64),
     /// The earliest time for an offer to that history.
     opens_at: Instant,

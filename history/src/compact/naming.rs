@@ -1,6 +1,6 @@
 //! The leader's choice of the followers to which it names messages instead of sending them.
 //!
-//! An author sends its messages to everybody, so a follower usually has them already in its *pool* of unconfirmed
+//! An author sends its messages to everybody, so a follower usually has them already in its pool of unconfirmed
 //! messages. If one is still on its way, the follower waits for it.
 
 use std::collections::{BTreeMap, BTreeSet};

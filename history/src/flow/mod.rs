@@ -35,7 +35,7 @@ const MAX_TRANSMITS: usize = 1_024;
 /// A message of flow control. It should overtake the messages of the pool and the log, and may be lost or ignored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum FlowMessage<P> {
-    /// From a busy leader to everybody. Its heartbeats say the same, but they wait in record behind the entries.
+    /// From a busy leader to everybody. Its heartbeats say the same, but they are queued behind the entries.
     Progress {
         /// The history of the leader's log.
         history: HistoryId<P>,

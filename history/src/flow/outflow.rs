@@ -1,4 +1,11 @@
 //! The feeds that peers have asked of this member, and a leader's reports of its progress.
+//!
+//! A member that has fallen behind asks the others to push less to it, so that its link is free for the entries that it
+//! fetches. This is the other end of that request. It expires unless it is repeated, in case the request that ends it
+//! is lost.
+//!
+//! On a busy link, the leader's heartbeats wait behind its entries. So the leader also reports how much it has decided,
+//! from which a member can tell that it is behind.
 
 use std::collections::BTreeMap;
 use std::time::Instant;

@@ -14,7 +14,7 @@ use crate::{Author, Batch, LogRecord, MessageId, Session};
 /// The most sessions in the table: about 8 MiB. Above it the table forgets the session that was silent for the longest.
 pub const MAX_APPLIED_SESSIONS: usize = 65_536;
 
-/// The exactly-once table: for each session, the number to apply next.
+/// The deduplication table: for each session, the number to apply next.
 ///
 /// Above [`MAX_APPLIED_SESSIONS`] the table forgets the session whose last record has the lowest index. The floor rises
 /// to the Lamport time of that record. A record of an unknown session at or below the floor is expired. The group may

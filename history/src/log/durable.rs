@@ -1,4 +1,11 @@
 //! The changes that must reach the disk, and the output that waits for them.
+//!
+//! A voter may send a promise or an acknowledgement only when it would remember that after a crash. But the log does no
+//! I/O, and does not wait. So [`Disk`] gathers the changes into a [`Write`] with a ticket, and holds back the output
+//! that depends on them. If the entries of an `Accept` go into write 7, their acknowledgement leaves when the caller
+//! reports ticket 7 or a later one.
+//!
+//! [`Durable`] is what the disk holds after those changes, and what a restarted member begins with.
 
 use std::collections::VecDeque;
 
@@ -33,8 +40,8 @@ pub enum Op<P> {
         /// The new entries.
         entries: Entries<P>,
     },
-    /// The index after which the accepted entries move aside. Decided entries that the member learnt take their place
-    /// in the log.
+    /// The index after which the accepted entries are set aside, as the divergent suffix. Decided entries that the
+    /// member learnt take their place in the log.
     KeepDivergentSuffix(u64),
     /// The removal of the entries that were set aside.
     DropDivergentSuffix,

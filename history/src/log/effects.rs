@@ -1,4 +1,11 @@
 //! The effects of an input: changes for the disk, messages, events, and what the log itself has to look at again.
+//!
+//! The log does no I/O, so its parts only add to these queues, and the caller drains them. Paxos forbids some output
+//! until a write is durable: a voter that acknowledged an entry and then lost it in a crash would have broken its word.
+//! Such output waits as an [`AfterSync`].
+//!
+//! Acknowledgements are cumulative. If entries 10 to 12 reach the disk together, the leader therefore gets only one,
+//! for 12.
 
 use std::collections::{BTreeSet, VecDeque};
 

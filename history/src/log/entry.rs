@@ -1,4 +1,10 @@
 //! The entries of the log, and their bytes for the running hash.
+//!
+//! Most entries are records, such as chat messages. The set of voters is an entry too, so that all members agree on the
+//! index from which it is in force.
+//!
+//! The log is a hash chain, by which members check that they have decided the same entries. Members of different
+//! releases must get the same hash, so the bytes that go into it are written out here, field by field.
 
 use std::fmt::Debug;
 

@@ -1,9 +1,9 @@
 //! Short logs for tests.
 //!
 //! A log is written as letters, such as `Cab`: a configuration of the voters 0, 1 and 2, and then two entries. A
-//! replica is given by the round of the ballot under which it accepted its log, that log, and the *prefix* that it
-//! knows to be decided. So `(1, "Cx", "Ca")` accepted `x` in round 1, and later learnt that `a` was decided in its
-//! place. Round 0 means no ballot.
+//! replica is given by the round of the ballot under which it accepted its log, that log, and the prefix that it knows
+//! to be decided. So `(1, "Cx", "Ca")` accepted `x` in round 1, and later learnt that `a` was decided in its place.
+//! Round 0 means no ballot.
 
 use bytes::Bytes;
 

@@ -1,4 +1,9 @@
 //! The lineage of a log: the histories that led to it, and where each began.
+//!
+//! When a person lets some members go on without a quorum, that takeover forks the log, and begins a new history.
+//! Members that meet later must find out where their logs part. Suppose that one has the lineage "X from index 1", and
+//! the other "X from 1, Y from 40". Then they share the first 39 entries, as far as both reach, and can tell so without
+//! exchanging any.
 
 use serde::{Deserialize, Serialize};
 

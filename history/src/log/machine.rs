@@ -1,4 +1,16 @@
-//! The inputs and outputs of one member's log.
+//! The inputs and outputs of one member's replicated log, a Paxos state machine that does no I/O.
+//!
+//! The caller reports what happens through the `handle_*` methods, and takes what is to be done from the `poll_*`
+//! methods. For example, when a follower gets new entries:
+//!
+//! 1. [`Log::handle_message`] takes the leader's `Accept`.
+//! 2. [`Log::poll_write`] returns the entries for the disk, with a ticket.
+//! 3. [`Log::handle_written`] takes that ticket once they would survive a crash.
+//! 4. Only then does [`Log::poll_transmit`] return the acknowledgement, because the leader counts it as a vote.
+//!
+//! The methods here decide little themselves. Most pass their input through [`Log::step`], which then does all work
+//! that has become due, and checks the invariants. The election is outside the log, and only says who should try to
+//! lead.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};

@@ -1,4 +1,11 @@
-//! The messages between logs.
+//! The messages with which members replicate their log, by Paxos over whole logs. [`LogMessage`] shows who sends which.
+//!
+//! A ballot covers a whole log instead of one index, so a promise and a leader's sync can be long, and come in pieces.
+//! Many messages also name a history, because groups that were founded apart or have forked can meet, and Paxos holds
+//! only among logs of one origin. A running hash covers all entries up to an index, and lets the receiver check that it
+//! continues the same log.
+//!
+//! A peer may send any numbers, so [`LogMessage::is_sound`] checks each message before the log acts on it.
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
@@ -13,7 +20,7 @@ use crate::{Ballot, HistoryId};
 
 /// A message from one log to another. Lengths and indexes count entries from the start of the log.
 ///
-/// A history in a message names the history of the sender's log; a ballot does not.
+/// A history id in a message names the history of the sender's log; the one inside a ballot need not.
 ///
 /// ```text
 /// leader    ── Prepare ─────────────▶ voters of every live configuration, each heartbeat until answered
@@ -107,9 +114,10 @@ pub enum LogMessage<P> {
     Learn(CatchUpBatch<P>),
     /// A piece of a snapshot, for entries that the sender no longer has.
     Snapshot(SnapshotPiece<P>),
-    /// The sender's log status. The receiver compares it with its own, and fetches if it has less of the same history.
+    /// The status of the sender's log. The receiver compares it with its own, and fetches if it has less of the same
+    /// history.
     Status {
-        /// The log status of the sender.
+        /// The status.
         log_status: LogStatus<P>,
         /// True if the receiver is to answer with its own log status.
         reply: bool,
@@ -219,7 +227,7 @@ pub struct CatchUpBatch<P> {
     pub decided: u64,
 }
 
-/// The log status of a log: its history, its decided length and its voters.
+/// The status of a log: its history, its decided length and its voters.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct LogStatus<P> {
     /// The history of the log, and the histories that led to it. Empty while the log knows of none.
@@ -254,7 +262,7 @@ pub struct Snapshot<P> {
     pub config: Config<P>,
     /// The index of the configuration.
     pub config_index: u64,
-    /// The exactly-once table at that index.
+    /// The deduplication table at that index.
     pub applied: crate::Applied,
     /// The application's state, folded from the same entries. Opaque here, at most
     /// [`MAX_STATE_BYTES`](crate::MAX_STATE_BYTES) long.
@@ -276,7 +284,7 @@ pub struct SnapshotPiece<P> {
     pub config: Config<P>,
     /// The index of the configuration.
     pub config_index: u64,
-    /// The floor of the exactly-once table.
+    /// The floor of the deduplication table.
     pub floor: u64,
     /// The number of rows of that table in earlier pieces.
     pub at: u64,

@@ -31,6 +31,10 @@
 //! ones. Output that depends on a write leaves only when the write is durable. A `Learn` fills the prefix. It never
 //! changes what the acceptor accepted, except when the peer leaves its history.
 //!
+//! The accepted log is *aligned* while its tail continues the prefix. If the prefix goes on without it, it is *set
+//! aside* until a leader replaces it. Memory holds only the decided entries after the *base* of the prefix. The last
+//! decided configuration and all later ones are *live*, because any of them may be in force.
+//!
 //! # Parts
 //!
 //! Read `replica` and `paxos` first. Each folder imports only from those above it in this table.

@@ -41,7 +41,7 @@ pub enum LogEvent<P> {
     /// Records that this member accepted and that its log lost to another leader's log or another history. The
     /// application should offer them again: this member may be the last to have them.
     Dropped(Vec<Batch>),
-    /// A jump of the log to a snapshot. The log does not deliver the entries up to this index.
+    /// The installation of a snapshot. The log does not deliver the entries up to this index.
     Skipped {
         /// The index of the snapshot.
         index: Index,

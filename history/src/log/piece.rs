@@ -1,4 +1,7 @@
 //! A few entries in a row, as they are decided, sent and kept.
+//!
+//! If a program says a thousand chat messages in a row, each is an entry with its own index. But they share one
+//! [`Batch`], and the log can store, send and decide them as one [`Piece`] without taking it apart.
 
 use std::ops::Range;
 use std::sync::Arc;

@@ -1,4 +1,11 @@
 //! The quorums of a configuration: a majority, or the half that has the tie-breaker.
+//!
+//! With majorities alone, a group of two could never go on after losing one, because the survivor could not even decide
+//! to vote alone. So each configuration names one voter as its tie-breaker. If a and b vote and a is the tie-breaker, a
+//! alone can become the leader and decide a configuration without b. The voter b alone cannot, so the two sides of a
+//! partition never both go on. Ordinary entries always need a majority.
+//!
+//! This is dynamic-linear voting (Jajodia and Mutchler, 1990). See decision 6 in `docs/decisions`.
 
 use super::entry::{Config, Peer};
 use super::limits::MAX_VOTERS;

@@ -20,29 +20,29 @@ const TAKEOVER_BITS: u32 = 16;
 const MAX_STAMP: u64 = 1 << 38;
 
 impl<P: Copy + Ord> HistoryId<P> {
-    /// Returns this history without the time in its number, which then only counts takeovers.
+    /// Returns this id without the time in its number, which then only counts takeovers.
     #[must_use]
     pub fn unstamped(self) -> Self {
         Self { number: self.number % (1 << TAKEOVER_BITS), ..self }
     }
 
-    /// Returns the least history that is below neither of the two, with or without the stamps.
+    /// Returns the least id that is below neither of the two, with or without the stamps.
     pub(crate) fn join(self, other: Self) -> Self {
         self.unstamped().max(other.unstamped()).with_stamp(self.stamp().max(other.stamp()))
     }
 
-    /// Returns a greater history with as many takeovers, even if the clock is behind.
+    /// Returns a greater id with as many takeovers, even if the clock is behind.
     pub(crate) fn stamped(self, unix_time: Duration) -> Self {
         let now = u64::try_from(unix_time.as_millis() / 100).unwrap_or(MAX_STAMP).min(MAX_STAMP);
         self.with_stamp(now.max(self.stamp() + 1))
     }
 
-    /// Returns true if `history` began with a takeover, and ballots of this history were not stamped after that.
+    /// Returns true if `history` began with a takeover, and ballots with this id were not stamped after that.
     pub(crate) fn lacks_stamp_for(self, history: Self) -> bool {
         history.number > 0 && self.stamp() <= history.stamp()
     }
 
-    /// Returns the Unix time at which this history was stamped.
+    /// Returns the Unix time at which this id was stamped.
     pub(crate) fn stamp_time(self) -> Duration {
         Duration::from_millis(self.stamp().saturating_mul(100))
     }

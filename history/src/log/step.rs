@@ -1,4 +1,14 @@
 //! One step of the log: routes an input to its role, releases what has become durable, and does the work that is due.
+//!
+//! The log is a Paxos state machine without I/O, and one peer has several roles in it: follower, proposer, and learner
+//! or server of decided entries. An input to one role can make work for another. If a follower's write completes, for
+//! example, its acknowledgement may leave. If a learner gets entries, the proposer may be able to finish phase 1.
+//!
+//! So [`Log::step`] always runs the same sequence: the input, the output that was waiting for the disk, and then
+//! [`Log::advance`], which lets each part look at the new state. Finally it checks that no promise or vote has gone
+//! back. If one has, the log halts before anything of that step reaches a peer or the disk.
+//!
+//! Comments cite the [invariants of the log](crate::log#invariants) by number.
 
 use std::time::Instant;
 

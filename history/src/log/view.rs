@@ -1,4 +1,9 @@
-//! The read access to a log.
+//! Answers questions about one member's replicated log, without changing it.
+//!
+//! The layers above ask here how much is decided, who votes, and whether the group can go on. For example,
+//! [`Log::missing_voters`] names the voters that a person would have to declare dead for a takeover, which forks a new
+//! history of the log without a quorum. Most methods only pass the question on to the replica, which is this member's
+//! copy of the log, or to its knowledge of the peers. They exist so that those parts can stay private.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -345,13 +350,13 @@ impl<P: Peer> Log<P> {
         self.replica.acceptor().tail().weight()
     }
 
-    /// Returns the number of times that this log jumped to a snapshot or began anew, without an event for every index
+    /// Returns the number of times that this log installed a snapshot or began anew, without an event for every index
     /// between.
     pub fn snapshot_installs(&self) -> u64 {
         self.replica.installs()
     }
 
-    /// Returns the exactly-once table after the decided entries.
+    /// Returns the deduplication table after the decided entries.
     pub fn applied(&self) -> &Applied {
         self.replica.prefix().applied()
     }

@@ -1,4 +1,8 @@
-//! Sessions whose next record waits for a record that it follows.
+//! Holds records back until those that they follow have been shown, so that an answer does not precede its question.
+//!
+//! If Ben's answer arrives before Ana's question, his session waits for her record, which the answer names as a *head*.
+//! The wait ends when her record is shown, or at a deadline, because it may never come. The holds are indexed by both,
+//! so that neither event needs a scan.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;

@@ -1,4 +1,12 @@
-//! The confirmation of records, by which they leave the pool.
+//! The side of the pool that faces the replicated log: records leave the pool when the log confirms them.
+//!
+//! The pool keeps each author's unconfirmed records, numbered within a session. If the log decides Ana's record 7,
+//! [`Pool::confirm`] drops it together with all her earlier ones. If the pool has not delivered it to the application
+//! yet, it does so first, so that each record is shown once, whichever way it came.
+//!
+//! The other methods serve the code that joins pool and log. The leader reads here which records it can propose, and
+//! searches for those that its log needs but its pool has passed over. When two histories merge, the records of the
+//! losing one are put back, so that they can be confirmed again.
 
 use std::collections::BTreeMap;
 use std::time::Instant;
@@ -42,7 +50,7 @@ impl<P: Copy + Ord + std::fmt::Debug> Pool<P> {
     }
 
     /// Confirms records. Shows those that the pool has not, and drops them with all earlier records of their session.
-    /// `last` is the place of the last one.
+    /// `last` is the index of the last one.
     pub(crate) fn confirm(&mut self, records: &Batch, last: Index, now: Instant) {
         let session = records.session();
         let numbers = records.numbers();
@@ -74,7 +82,7 @@ impl<P: Copy + Ord + std::fmt::Debug> Pool<P> {
         (known && from < next).then_some(from)
     }
 
-    /// Takes back records that lost their places. The pool keeps them again if the next record is the oldest that it
+    /// Takes back records that lost their indexes. The pool keeps them again if the next record is the oldest that it
     /// keeps.
     pub(crate) fn take_back(&mut self, records: Batch, now: Instant) {
         self.touched.push(records.session());

@@ -1,4 +1,10 @@
-//! The display and the removal of records. Only `let_go` removes a record.
+//! Delivers the pool's records to the application in causal order, and removes them.
+//!
+//! Ben answers Ana's question, and his answer may reach this peer first. Each record names the records that it follows,
+//! its *heads*, so the answer is held until the question has been shown. It waits for [`MAX_HOLD`] at most, because the
+//! question may be lost with its author. Showing one record can release others, which [`Pool::settle`] follows up.
+//!
+//! Only `let_go` removes a record, and it first shows any that are still held. So no record leaves the pool unseen.
 
 use std::time::Instant;
 

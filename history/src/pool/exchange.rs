@@ -1,4 +1,14 @@
-//! The exchange that makes pools equal: they take records, pull missing ones and compare digests.
+//! Makes the pools of unconfirmed records equal, by anti-entropy: they compare digests, and pull what they lack.
+//!
+//! An author broadcasts each record once, so a peer that is cut off at that moment misses it. Records are numbered
+//! within their author's session, and a pool keeps a range without gaps of each session. A digest is therefore just
+//! those ranges. If Ben's pool has Ana's records up to 4, and Carol's digest shows them up to 9, Ben pulls from 5 on.
+//! He does the same if record 9 itself arrives. Carol can answer although Ana has gone.
+//!
+//! An answer has a size limit, and ends with a `Rest` if there is more. A `Rest` also reveals records that the peer no
+//! longer has. The pool then asks all other peers before it skips them: see `missing`.
+//!
+//! Any peer can send any numbers, so each input is checked, and what no honest pool would send is only counted.
 
 use std::time::Instant;
 
@@ -286,7 +296,7 @@ impl<P: Copy + Ord> Pool<P> {
         self.transmits.push_back(Transmit { to, message });
     }
 
-    /// Returns as many of `items` as the session table has places. An honest peer sends no more.
+    /// Returns as many of `items` as the session table has room for. An honest peer sends no more.
     pub(crate) fn within_table<'a, T>(&mut self, items: &'a [T]) -> &'a [T] {
         let (within, beyond) = items.split_at(items.len().min(self.limits.sessions));
         self.counts.malformed += beyond.len() as u64;

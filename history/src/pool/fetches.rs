@@ -1,4 +1,8 @@
-//! The peers asked for each missing range.
+//! Remembers which peer has been asked for the missing records of each author's session.
+//!
+//! When Ben's laptop returns, five peers may each offer it the same hundred messages of Ana. It asks only the first,
+//! and notes which other peer has the most, to ask that one afterwards. A pull that brings nothing for [`PULL_TIMEOUT`]
+//! expires, so that a silent peer does not keep the others from being asked.
 
 use std::collections::BTreeMap;
 use std::time::Instant;

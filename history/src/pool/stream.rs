@@ -1,4 +1,13 @@
-//! The records of one session: a gapless range of numbers. The pool may not have shown the last ones yet.
+//! The unconfirmed records of one session, which is one run of their author's program.
+//!
+//! Records are numbered within their session, and a stream keeps a range of them without gaps. So two numbers tell a
+//! peer all that this pool has of the session. For example:
+//!
+//! | numbers | state |
+//! | --- | --- |
+//! | below `lo` = 5 | gone from the pool, usually because the log has confirmed them |
+//! | 5 and 6, below `delivered` = 7 | shown to the application, and kept for peers that lack them |
+//! | 7 and 8, below `next` = 9 | kept, but not shown yet, because they wait for a record that they follow |
 
 use std::collections::VecDeque;
 use std::ops::Range as Numbers;

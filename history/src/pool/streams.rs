@@ -1,4 +1,11 @@
-//! All known sessions: their records, and the session to forget first.
+//! The pool's table of sessions, each with the unconfirmed records of one run of an author's program.
+//!
+//! Every restart of a member begins another session, so the table must forget old ones. But if a peer then offered a
+//! record of a forgotten session, the pool would show it a second time. So forgetting a session raises the `floor` to
+//! its last Lamport time, and the pool ignores records of unknown sessions up to that time.
+//!
+//! All changes to a [`Stream`] go through this table, which keeps the total size of the records up to date for the
+//! pool's limits.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,12 @@
-//! Fetches decided entries. This does not change the accepted log, unless the peer switches histories.
+//! Fetches the decided entries that this peer has missed.
+//!
+//! Suppose that Ben's laptop returns with 500 entries, and a peer's status or the leader's heartbeat shows 9,000. The
+//! learner asks one peer for the entries after 500, appends the answer, and asks again, with one fetch under way at a
+//! time. Any peer can serve them, since decided entries are final. Running hashes show that they continue the same log.
+//! If no peer has them any more, the learner installs a snapshot instead.
+//!
+//! Learning is not voting, so it does not change the accepted log. The exception is a switch of histories, in which
+//! this peer gives up its log for one that was founded apart or has forked from it.
 //!
 //! A log gives up decided entries in one way only. Its elected leader shows in a [`Beat`](LogMessage::Beat) that it is
 //! sure of another history, and then sends the entries decided there. No status, answer or snapshot of any other peer

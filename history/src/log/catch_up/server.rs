@@ -1,4 +1,11 @@
 //! Serves decided entries from memory or from the store, and a snapshot for those that neither has.
+//!
+//! A peer that has been away asks for the entries after some index, and sends its running hash there. If this log has
+//! the same hash, it answers with the next entries. If it has another, it sends only that, and the peer searches for
+//! the point at which the two logs part.
+//!
+//! The log does no I/O. So for entries that have left memory, [`Server::on_fetch`] only requests a read, and
+//! [`Server::on_read`] sends the result, after checking that it still holds.
 
 use crate::HistoryId;
 use crate::log::clock::Clock;

@@ -1,4 +1,9 @@
 //! The search for a peer that still has old entries, which a member makes before it settles for a snapshot.
+//!
+//! Members keep different amounts of the log. Suppose that this one needs the entries after 500, and host a can offer
+//! only a snapshot at 9,000. Installing that would skip all messages in between, although host b may still have them.
+//! So the member asks each peer in turn. If none has the entries, it prefers the earliest snapshot, which skips the
+//! fewest.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};

@@ -1,4 +1,9 @@
-//! What a learner remembers between inputs.
+//! What a member remembers between inputs while it fetches decided entries that it has missed.
+//!
+//! The difficulty is when to ask again. If Ben's laptop is on a thin link, an answer can take seconds, and a second
+//! request would bring the same entries twice and slow it down further. But an answer may also be lost, or its sender
+//! may hang. So there is one fetch at a time, with a deadline that is longer while the log is far behind. `learner`
+//! sends the requests and handles the answers.
 
 use std::time::Instant;
 

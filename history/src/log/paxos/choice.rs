@@ -1,20 +1,19 @@
 //! Chooses the log that a new leader continues. This is the last step of phase 1 of Paxos.
 //!
-//! A *ballot* is the number of one attempt to lead. In phase 1, the *voters*, whose disks count towards a quorum,
-//! *promise* to accept nothing under a lower one, and report their logs. Suppose that a led under ballot 1 and appended
-//! `x y z` while it was cut off. Meanwhile b led under ballot 2, and stored `p` on b and c. That is a quorum, so `p` is
-//! *chosen*: it must stay, whether or not anybody knows that yet. If a now prepares ballot 3 with c, it must adopt `p`
-//! and drop its own, longer log.
+//! In phase 1, the voters promise to accept nothing under a lower ballot, and report their logs. Suppose that a led
+//! under ballot 1 and appended `x y z` while it was cut off. Meanwhile b led under ballot 2, and stored `p` on b and c.
+//! That is a quorum, so `p` is chosen: it must stay, whether or not anybody knows that yet. If a now prepares ballot 3
+//! with c, it must adopt `p` and drop its own, longer log.
 //!
-//! So the leader takes the *greatest* promised log, by the ballot under which it was accepted and then by length. The
+//! So the leader takes the greatest promised log, by the ballot under which it was accepted and then by length. The
 //! quorum that promises shares a voter with each quorum that chose an entry, and the greatest log is at least as great
 //! as that voter's. It either has the same ballot and is no shorter, or was set up by a later leader under this same
 //! rule.
 //!
-//! Sequence Paxos stops there. Here a member can also *learn* decided entries from others without accepting them, so
-//! its *prefix*, the entries that it knows to be decided, can go beyond its accepted log or contradict it. That log is
-//! then *set aside*, and otherwise *aligned*. The leader has already fetched every entry that a promiser knows to be
-//! decided, and it continues the greatest log only if that contains its prefix:
+//! Sequence Paxos stops there. Here a member can also learn decided entries from others without accepting them. So its
+//! prefix of decided entries can go beyond its accepted log or contradict it, and that log is then set aside. The
+//! leader has already fetched every entry that a promiser knows to be decided, and it continues the greatest log only
+//! if that contains its prefix:
 //!
 //! | the greatest log | [`Choice`] |
 //! | --- | --- |
@@ -28,10 +27,8 @@
 //! | conflicts with it, and a promiser's ballot was erased by version 0.1.1 or earlier | `Truncate` |
 //! | conflicts with it otherwise | `Alarm` |
 //!
-//! A *configuration* is an entry that names the voters. A *history* is a log with one origin, and ballots rank only the
-//! logs of one history. In a *takeover*, a person has declared the missing voters dead, and the others begin a new
-//! history without a quorum. A *running hash* covers all entries up to an index. Memory holds only the decided entries
-//! after the *base* of the prefix. Comments cite the [invariants of the log](crate::log#invariants) by number.
+//! Ballots rank only the logs of one history. A takeover begins another history without a quorum, because a person has
+//! declared the missing voters dead. Comments cite the [invariants of the log](crate::log#invariants) by number.
 
 #[cfg(test)]
 mod tests;
@@ -92,7 +89,7 @@ pub(super) enum Choice<P> {
 pub(super) struct Promises<'a, P> {
     pub(super) me: P,
     pub(super) by_peer: &'a BTreeMap<P, Promise<P>>,
-    /// The voters that are *in doubt*: their disks may have lost promises or votes.
+    /// The voters whose disks may have lost promises or votes.
     pub(super) doubted: &'a Doubted<P>,
     pub(super) attempt: Attempt,
 }
@@ -128,7 +125,7 @@ pub(super) fn choose_log<P: Peer>(promises: Promises<'_, P>, own: &Replica<P>) -
 }
 
 /// Returns true if the leader needs the entries of a promised log: it is greater than its own, or of another history. A
-/// log is *withheld*, and never used, if the leader does not know its history or if its promiser has decided other
+/// log is withheld, and never used, if the leader does not know its history or if its promiser has decided other
 /// entries.
 pub(super) fn is_ahead<P: Peer>(promise: &Promise<P>, own: &Replica<P>) -> bool {
     !promise.withheld && (merge::is_foreign(promise, own) || promise.rank() > (own.acceptor().accepted(), own.len()))
@@ -242,8 +239,8 @@ impl<'a, P: Peer> Promises<'a, P> {
         }
     }
 
-    /// Returns true if the promises are a quorum of every configuration that is *live* in the chosen log: the last
-    /// decided one, and all later ones. Any of those may have chosen entries.
+    /// Returns true if the promises are a quorum of every configuration that may be in force in the chosen log: the
+    /// last decided one, and all later ones. Any of those may have chosen entries.
     fn are_quorum(self, greatest: &Promise<P>, choice: &Choice<P>, own: &Replica<P>) -> bool {
         let live = match choice {
             Choice::Keep(_) => own.live_configs(),
@@ -260,8 +257,8 @@ impl<'a, P: Peer> Promises<'a, P> {
             // Invariant 8: an absent voter may be the only one that remembers what a voter in doubt helped to choose.
             let have_all_promised = config.voters.iter().all(|voter| self.by_peer.contains_key(voter));
             let is_trusted = |peer| have_all_promised || !self.doubted.contains_key(&peer);
-            // Exactly half of the voters suffice if they include the *tie-breaker*, a voter that the configuration
-            // names. Such a half still shares a voter with every other quorum.
+            // Exactly half of the voters suffice if they include the configuration's tie-breaker. Such a half still
+            // shares a voter with every other quorum.
             config.is_quorum(QuorumRule::TieBroken, |peer| counted.contains(&peer) && is_trusted(peer))
         })
     }
@@ -297,7 +294,7 @@ fn known_hash_within<P: Peer>(log: &Promise<P>, own: &Replica<P>) -> Option<Chec
 
 /// Returns true if a promise that overlaps the prefix comes from a log that was set aside. Any other promiser would
 /// have omitted the entries that both peers know to be decided. That holds only if the two have decided in the same
-/// history, and `chain` is that of the promiser.
+/// history, and `decided_history` is that of the promiser.
 fn is_set_aside<P: Peer>(log: &Promise<P>, own: &Replica<P>) -> bool {
     log.decided_history == own.decided_history() && log.from < log.decided
 }

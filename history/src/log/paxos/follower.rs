@@ -1,23 +1,21 @@
 //! A voter's side of Paxos: it promises ballots, stores the leader's entries, and acknowledges them.
 //!
-//! Suppose that a leads under ballot 1 and is cut off, and that b is elected. A *ballot* is the number of one attempt
-//! to lead. The *voter* c, one of the members whose disks count towards a quorum, then goes through these steps:
+//! Suppose that a leads under ballot 1 and is cut off, and that b is elected. The voter c then goes through these
+//! steps:
 //!
-//! 1. [`Follower::on_prepare`]: c *promises* ballot 2, and sends b the entries that b lacks. From then on it refuses a,
+//! 1. [`Follower::on_prepare`]: c promises ballot 2, and sends b the entries that b lacks. From then on it refuses a,
 //!    so that a cannot decide anything with c's vote that b has not heard of.
 //! 2. [`Follower::on_sync`]: c replaces its log by the one that b has chosen. This is called a *sync*.
 //! 3. [`Follower::on_accept`]: c appends b's new entries, and acknowledges them once they are on disk.
-//! 4. [`Follower::on_beat`]: b's heartbeats say how many entries are *decided*, that is, final. They also reveal lost
-//!    messages. The leader never resends entries by itself, so c then asks for another sync.
+//! 4. [`Follower::on_beat`]: b's heartbeats say how many entries are decided. They also reveal lost messages. The
+//!    leader never resends entries by itself, so c then asks for another sync.
 //!
 //! Safety rests on the ballots alone, never on who was elected. The caller has checked that a `Prepare`, sync, `Accept`
 //! or heartbeat comes from the peer that its ballot names.
 //!
-//! The decided entries are the *prefix*, of which memory holds only those after its *base*. A peer can also learn
-//! decided entries that it never accepted. Its accepted log is then *set aside* until the next sync, and otherwise
-//! *aligned*. A *history* is a log with one origin, and ballots rank only the logs of one history. Its id is called a
-//! *history*. A *running hash* covers all entries up to an index. This peer is *synced* to a ballot if it has that
-//! leader's log, and has promised no greater ballot since.
+//! This peer is *synced* to a ballot if it has that leader's log, and has promised no greater ballot since. It can also
+//! learn decided entries that it never accepted. Its accepted log is then set aside until the next sync. Ballots rank
+//! only the logs of one history, so messages name their history too.
 //!
 //! Comments cite the [invariants of the log](crate::log#invariants) by number.
 

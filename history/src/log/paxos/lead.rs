@@ -1,9 +1,8 @@
 //! Remembers, between inputs, how far this peer has got in leading the log.
 //!
 //! Winning the election does not make a member the leader of the log. Suppose that a dies and b is elected. Then b
-//! first has to *prepare*: it takes a *ballot*, a number above those of all earlier leaders, and gathers promises from
-//! a quorum of the *voters*, the members whose disks count. The promises bring it whatever a has *decided*, that is,
-//! made final. Only then does it *lead*, and append entries.
+//! first has to prepare: it takes a ballot above those of all earlier leaders, and gathers promises from a quorum of
+//! the voters. The promises bring it whatever a has decided. Only then does it lead, and append entries.
 //!
 //! ```text
 //! Following ── elected ──▶ Preparing ── enough promises ──▶ Leading
@@ -13,8 +12,8 @@
 //!
 //! `Proposer` makes these changes. This module holds the state, and answers questions about it.
 //!
-//! Some of that state concerns a *takeover*, in which a person has declared the missing voters dead. Its leader appends
-//! a *fork*, an entry that ends the old *history* of the log and begins a new one with other voters.
+//! Some of that state concerns takeovers. Once a person has declared the missing voters dead, the leader appends a
+//! [fork](crate::Fork), and so begins a new history with other voters.
 
 use std::time::{Duration, Instant};
 
@@ -55,12 +54,11 @@ pub(crate) struct Lead<P> {
     /// True if the group has a fixed number of voters, and this peer began to lead a log that already had the undecided
     /// fork of an earlier ballot.
     pub(super) found_fork: bool,
-    /// The voters that were *in doubt* when the current ballot was taken: their disks may have lost promises or votes.
-    /// Each comes with the fresh number by which it announced its doubt.
+    /// The voters whose disks may have lost promises or votes, as of when the current ballot was taken. Each comes with
+    /// the fresh number by which it announced its doubt.
     pub(super) doubted: Doubted<P>,
-    /// The Unix time, if ballots are to be *stamped* with it. A ballot serves as a fencing token, by which an outside
-    /// system refuses the writes of a former leader, and after a restore from a backup only a clock can exceed the
-    /// tokens that were issued since.
+    /// The Unix time, if ballots are to be stamped with it. A ballot serves as a fencing token, and after a restore
+    /// from a backup only a clock can exceed the tokens that were issued since.
     pub(crate) wall_clock: Option<Duration>,
 }
 
@@ -135,7 +133,7 @@ impl<P: Peer> Lead<P> {
             return false;
         }
         let Some(leading) = self.leading() else { return false };
-        // The `history_id` is the high part of a ballot. It holds the stamp and the number of takeovers so far.
+        // The high part of a ballot holds the stamp and the number of takeovers so far.
         replica.accepted_history().is_some_and(|history| leading.ballot().history_id.lacks_stamp_for(history))
     }
 
@@ -190,7 +188,7 @@ impl<P: Peer> Lead<P> {
     }
 
     /// Returns true if this peer leads, and its log has room for another entry. Without this bound on their size, the
-    /// undecided entries (the *tail*) would pile up while there is no quorum.
+    /// undecided entries would pile up while there is no quorum.
     pub(crate) fn has_room(&self, replica: &Replica<P>) -> bool {
         self.leading().is_some() && replica.acceptor().tail().weight() < MAX_UNDECIDED_BYTES
     }

@@ -1,27 +1,24 @@
 //! Phase 2 of Paxos: a leader copies its log to the others, and decides the entries that a quorum has stored.
 //!
-//! Suppose that a has just become the leader. The members b and c are *voters*, whose disks count towards a quorum, and
-//! d is not. Then a sends these messages:
+//! Suppose that a has just become the leader. The members b and c are voters, and d is not. Then a sends these
+//! messages:
 //!
 //! | message | to | meaning |
 //! | --- | --- | --- |
 //! | `Sync` | b or c | Replace your log after this index with mine. It answers a promise, or a request. |
 //! | `Accept` | b and c | Append these new entries. |
-//! | `Learn` | d | These entries are *decided*, that is, final. |
+//! | `Learn` | d | These entries are decided. |
 //! | `Beat` | everybody | My log is this long, and so much of it is decided. |
 //!
-//! Here b and c are *followers*, which hold the whole log and acknowledge what they have stored. The member d is a
-//! *learner*, which gets decided entries only. Once a and b have Ana's message on disk, they are a quorum of the three
-//! voters, and a decides it.
+//! The followers b and c hold the whole log and acknowledge what they have stored. The learner d gets decided entries
+//! only. Once a and b have Ana's message on disk, they are a quorum of the three voters, and a decides it.
 //!
 //! The leader never repeats entries by itself. If c misses an `Accept`, it notices the gap at the next message, and
-//! asks for a sync. A peer that is far behind instead *fetches* decided entries at its own pace, and may ask for a
-//! *pause* in the stream meanwhile.
+//! asks for a sync. A peer that is far behind instead fetches decided entries at its own pace, and may ask for a pause
+//! in the stream meanwhile.
 //!
-//! A *ballot* is the number of one attempt to lead, and the *prefix* is the decided part of the log. Memory holds only
-//! the entries after its *base*. A *running hash* covers all entries up to an index, and the *weight* of entries is
-//! roughly their size in bytes. The caller passes on only the promises, requests and acknowledgements that name this
-//! leader's ballot. Comments cite the [invariants of the log](crate::log#invariants) by number.
+//! The caller passes on only the promises, requests and acknowledgements that name this leader's ballot. Comments cite
+//! the [invariants of the log](crate::log#invariants) by number.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
@@ -160,8 +157,8 @@ impl<P: Peer> Leading<P> {
         self.candidates = candidates;
     }
 
-    /// Sets the members to sync in order to raise a fixed number of voters. They are *spares*, which have a working
-    /// disk but no vote. A beat tells a new one at once.
+    /// Sets the spares to sync, so that they can get a vote when a fixed number of voters is raised. A beat tells a new
+    /// one at once.
     pub(crate) fn recruit(&mut self, spares: Vec<P>) {
         self.beat_due |= spares.iter().any(|spare| !self.recruits.contains(spare));
         self.recruits = spares;
@@ -331,8 +328,8 @@ impl<P: Peer> Leading<P> {
 
     /// Sends followers and learners the entries that they were not sent yet, and beats.
     ///
-    /// `is_unrivalled` says whether the group prefers this log to every other *history* in reach, such as that of a
-    /// group which was founded apart. It matters only for [`Beat::sure`].
+    /// `is_unrivalled` says whether the group prefers this log to every other history in reach, such as that of a group
+    /// which was founded apart. It matters only for [`Beat::sure`].
     pub(crate) fn flush(
         &mut self,
         is_unrivalled: impl FnOnce() -> bool,
@@ -424,8 +421,8 @@ impl<P: Peer> Leading<P> {
         }
         let Some(batch) = replica.prefix().batch(sent) else { return Vec::new() };
         let unpaused = to.iter().copied().filter(|peer| !self.streaming.is_paused(*peer));
-        // A newcomer reports its log only after its *welcome*, the leader's answer to its request to join, which can
-        // take seconds on a thin link. A peer has a *backlog* if it is known to lack earlier entries.
+        // A newcomer reports its log only after the leader has answered its request to join, which can take seconds on
+        // a thin link. Until then, it may lack earlier entries without the leader knowing.
         let may_have_backlog = |peer: &P| peers.statuses().get(*peer).is_none() || peers.pacing.has_backlog(*peer);
         let (passed_over, up_to_date) = unpaused.partition(may_have_backlog);
         effects.send_all(up_to_date, LogMessage::Learn(batch));
@@ -438,7 +435,7 @@ impl<P: Peer> Leading<P> {
         let changed_at = peers.members().changed_at();
         let acked_at = |voter: P| self.progress.get(&voter).and_then(|progress| progress.acked_at);
         let has_answered = |voter: P| peers.members().is_reachable(voter) && acked_at(voter) >= Some(changed_at);
-        // Exactly half of the voters suffice if they include the *tie-breaker*, a voter that is named for that purpose.
+        // Exactly half of the voters suffice if they include the configuration's tie-breaker.
         config.is_quorum(QuorumRule::TieBroken, |voter| voter == peers.me() || has_answered(voter))
     }
 

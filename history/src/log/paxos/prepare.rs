@@ -1,22 +1,20 @@
 //! Phase 1 of Paxos: a future leader gathers promises, and with them the entries that it lacks.
 //!
 //! Suppose that b is elected after the leader a has died, and that only a and c had stored Ana's last message. Before b
-//! may lead, it takes a *ballot*, a number above those of all earlier leaders:
+//! may lead, it takes a ballot above those of all earlier leaders:
 //!
-//! 1. It writes the ballot to its own disk, and then sends `Prepare` to the *voters*, the members whose disks count
-//!    towards a quorum. It repeats that at each heartbeat.
-//! 2. The voter c *promises* to accept nothing under a lower ballot. Its log is greater than b's, by ballot and then
+//! 1. It writes the ballot to its own disk, and then sends `Prepare` to the voters. It repeats that at each heartbeat.
+//! 2. The voter c promises to accept nothing under a lower ballot. Its log is greater than b's, by ballot and then
 //!    length, so the promise brings Ana's message. A long promise comes in pieces, and b asks for each with `More`.
-//! 3. If c knows of *decided*, or final, entries that b lacks, b fetches those first.
+//! 3. If c knows of decided entries that b lacks, b fetches those first.
 //!
 //! This module collects the promises, and notices when one can no longer be completed. `choice` says whether they are
 //! enough, and which log to continue.
 //!
-//! The voters are named by entries of the log, called *configurations*. The last decided one and all later ones are
-//! *live*, and each needs a quorum. A *takeover* needs none: a person has declared the missing voters dead, and whoever
-//! answers in time begins a new *history*, a log with another origin. A promiser *withholds* a log whose history the
-//! leader does not know. A voter is *in doubt* if its disk may have lost promises or votes. Comments cite the
-//! [invariants of the log](crate::log#invariants) by number.
+//! The last decided configuration and all later ones may be in force, so each needs a quorum. A takeover needs none: a
+//! person has declared the missing voters dead, and whoever answers in time begins a new history. A promiser withholds
+//! a log whose history the leader does not know. Comments cite the [invariants of the log](crate::log#invariants) by
+//! number.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
@@ -176,8 +174,7 @@ impl<P: Peer> Preparing<P> {
         let is_comparable = replica.acceptor().state() != LogState::Compacted;
         Prepare {
             ballot: self.ballot,
-            // With `person`, even peers that follow another leader answer. `chain` is the history of the decided
-            // entries, and `history_id` that of the accepted log.
+            // In a takeover, even peers that follow another leader answer.
             is_takeover: self.takes_over(),
             decided_history: replica.decided_history(),
             history_id: replica.accepted_history(),

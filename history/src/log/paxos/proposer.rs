@@ -1,22 +1,21 @@
 //! Takes an elected peer through Paxos: it prepares a ballot, establishes a log under it, and then appends entries.
 //!
-//! Suppose that b is elected after the leader a has died. Ana's last message may be *decided*, that is, final, although
-//! b has never seen it. So b must not simply append to its own log:
+//! Suppose that b is elected after the leader a has died. Ana's last message may be decided, although b has never seen
+//! it. So b must not simply append to its own log:
 //!
-//! 1. [`Proposer::prepare`] takes a *ballot*, a number above those of all earlier leaders, and writes it to disk.
-//! 2. [`Proposer::on_own_promise`] then asks the *voters*, the members whose disks count towards a quorum, to *promise*
-//!    that they will accept nothing under a lower ballot.
+//! 1. [`Proposer::prepare`] takes a ballot above those of all earlier leaders, and writes it to disk.
+//! 2. [`Proposer::on_own_promise`] then asks the voters to promise that they will accept nothing under a lower ballot.
 //! 3. [`Proposer::on_promise`] collects the answers, which bring the entries that b lacks.
-//! 4. [`Proposer::establish`] waits for a quorum, accepts the greatest promised log under the new ballot, and *syncs*
-//!    the voters, which replace their logs by it. Any two quorums share a voter, so that log has Ana's message.
+//! 4. [`Proposer::establish`] waits for a quorum, accepts the greatest promised log under the new ballot, and syncs the
+//!    voters, which replace their logs by it. Any two quorums share a voter, so that log has Ana's message.
 //! 5. [`Proposer::propose`] appends new entries, and [`Proposer::on_accepted`] decides those that a quorum has stored.
 //!
 //! Steps 1 to 4 are phase 1 of Paxos, and step 5 is phase 2. If b hears of a greater ballot at any point, it gives up
 //! its own.
 //!
-//! In a *takeover*, a person has declared the missing voters dead. Its leader needs no quorum, and appends a *fork*, an
-//! entry that begins a new *history* of the log with other voters. A voter is *in doubt* if its disk may have lost
-//! promises or votes. Comments cite the [invariants of the log](crate::log#invariants) by number.
+//! If a person has declared the missing voters dead, the leader takes over: it needs no quorum, and appends a
+//! [fork](crate::Fork) that begins a new history with other voters. Comments cite the [invariants of the
+//! log](crate::log#invariants) by number.
 
 use std::collections::BTreeMap;
 
@@ -112,8 +111,8 @@ impl<P: Peer> Proposer<'_, P> {
 
     /// Begins phase 1, or repeats its requests, if that is due. The log calls this after every input.
     pub(crate) fn advance(&mut self) -> Need<P> {
-        // A peer is *suspended* while a voter refuses it as a member that was removed from the group. It then leads
-        // nothing, not even a takeover.
+        // While a voter refuses this peer as one that was removed from the group, it leads nothing, not even a
+        // takeover.
         if self.peers.is_suspended {
             self.lead.end();
             self.lead.retry_at = None;
@@ -131,8 +130,8 @@ impl<P: Peer> Proposer<'_, P> {
                 let promises = preparing.promises(self.peers.me(), &self.lead.doubted);
                 if let Some(peer) = promises.incomparable(self.replica) {
                     // The greatest log begins before the entries in memory, so this peer cannot tell whether it is
-                    // stale. A *status*, which reports how much this peer has decided, makes its promiser catch up and
-                    // compare them, and its next promise shows the result.
+                    // stale. A report of how much this peer has decided makes the promiser catch up and compare them,
+                    // and its next promise shows the result.
                     let attempt = preparing.attempt();
                     self.peers.report(peer, self.replica, self.effects);
                     self.prepare(attempt);
@@ -187,7 +186,7 @@ impl<P: Peer> Proposer<'_, P> {
     /// Takes a promise, and establishes a log if that was the last one missing.
     pub(crate) fn on_promise(&mut self, from: P, theirs: Promise<P>) -> Need<P> {
         // Phase 1 ends with the first quorum, so the other promises come late. Their senders need a sync all the same,
-        // if their decided entries are of this leader's history, which `chain` tells.
+        // if their decided entries are of this leader's history.
         if let Some(leading) = self.lead.leading_mut()
             && leading.ballot() == theirs.ballot
             && theirs.decided_history == self.replica.decided_history()
@@ -334,9 +333,8 @@ impl<P: Peer> Proposer<'_, P> {
         if must_wait || !self.lead.has_room(self.replica) {
             return false;
         }
-        // The deduplication table has the number of the next message in each *session*, which lasts from one start of
-        // an author's program to its end. Only that message may come next, so that none is proposed twice or out of
-        // order.
+        // The deduplication table has the number of the next message in each author's session. Only that message may
+        // come next, so that none is proposed twice or out of order.
         let Some(table) = &mut self.lead.proposed else {
             return false;
         };

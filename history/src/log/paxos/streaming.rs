@@ -1,19 +1,17 @@
 //! Keeps a leader from flooding the peers that are catching up.
 //!
-//! A leader normally *streams*: it sends each new entry of the log at once to its *followers*, the peers that hold the
-//! whole log. Suppose that Ben's laptop returns after a day, on a thin link. It cannot use new entries before it has
-//! the old ones, and they would crowd those out:
+//! A leader normally streams each new entry of the log to its followers at once. Suppose that Ben's laptop returns
+//! after a day, on a thin link. It cannot use new entries before it has the old ones, and they would crowd those out:
 //!
-//! 1. The laptop says that it is behind, and the leader *pauses* its stream. The laptop *fetches* the entries that are
-//!    *decided*, or final, in batches, from any member.
-//! 2. When it has almost caught up, it asks the leader to *resume*.
-//! 3. The leader sends it a *sync*, which brings all the rest of the log at once, and then streams to it again.
+//! 1. The laptop says that it is behind, and the leader pauses its stream. The laptop fetches the decided entries in
+//!    batches, from any member.
+//! 2. When it has almost caught up, it asks the leader to resume.
+//! 3. The leader sends it a sync, which brings all the rest of the log at once, and then streams to it again.
 //!
 //! A follower repeats its request for a sync until that has arrived. So the leader also remembers which syncs are in
 //! transit, because each further copy would make the link's queue longer.
 //!
-//! The *weight* of entries is roughly their size in bytes. Nothing here affects safety, since Paxos allows for lost
-//! messages.
+//! Nothing here affects safety, since Paxos allows for lost messages.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -27,8 +25,8 @@ use crate::log::limits::{MAX_MESSAGE_BYTES, MAX_SYNC_BYTES, longest_transit};
 /// of a second even at 256 kbit/s.
 const SMALL_SYNC_BYTES: usize = 2 * 1024;
 
-/// The longest time for which a sync counts as in transit, as a multiple of the *timeout*, the time that an answer may
-/// take. The sync may have been lost, and its follower gets no other until then.
+/// The longest time for which a sync counts as in transit, as a multiple of the time that an answer may take. The sync
+/// may have been lost, and its follower gets no other until then.
 const MAX_TRANSIT: u32 = 3;
 
 /// The peers that are not in the stream as usual, and the syncs that are on their way.
@@ -78,8 +76,8 @@ impl<P: Peer> Streaming<P> {
             self.stages.remove(&peer);
         }
         if weight >= SMALL_SYNC_BYTES {
-            // On a slow link the sync first waits in the queue, and then has to travel. The *slack*, which is what slow
-            // links add to the timeout, allows for the queue.
+            // On a slow link the sync first waits in the queue, and then has to travel. The slack that slow links add
+            // to the timeout allows for the queue.
             let expected = clock.slack() + longest_transit(weight);
             let until = clock.now + expected.min(clock.timeout * MAX_TRANSIT);
             self.syncs.insert(peer, Transit { entries, until });

@@ -1,4 +1,9 @@
 //! The members, the reachable ones among them, and the time since which they are reachable or lost.
+//!
+//! The leader adapts the set of voters to the members that come and go, but must not do so at every hiccup of a link.
+//! So this module works out when a lost voter is due to be removed, and when a reachable member has been steady for
+//! long enough to vote. The reason for a loss matters: a peer that has said good-bye is certainly gone, whereas a
+//! silent one may be back in a moment.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,4 +1,11 @@
 //! The other peers, as this one knows them: who is reachable, who leads, and the state of their logs.
+//!
+//! The parts of the replicated log ask here whom they can count on. Being reachable is not enough for that. Suppose
+//! that the voter c is linked, but its disk has failed, or its log belongs to another history because it was founded
+//! apart. Then c cannot vote here, and the group must not count it when it reports a quorum.
+//!
+//! So [`Peers`] combines what the caller reports (members, links, disks and the elected leader) with the status that
+//! each peer sends of its own log. It also sends this log's status to them.
 
 pub(super) mod disks;
 mod divergence;

@@ -1,7 +1,7 @@
 //! The statuses of the reachable peers, and the rule by which the group prefers one of their histories.
 //!
 //! Groups that were founded apart may meet, and so may the two sides of a takeover. One history then goes on, and the
-//! members of the others give theirs up. Every member applies the same rule to the [`LogStatus`]s that it got:
+//! members of the others give theirs up. Every member applies the same rule to the [statuses](LogStatus) that it got:
 //!
 //! 1. A history with a quorum in reach comes before any that has none: the dead do not outrank the living.
 //! 2. Among histories of one foundation, the latest takeover comes first: a person's word stands.

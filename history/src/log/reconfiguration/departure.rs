@@ -1,14 +1,13 @@
 //! How long a member that leaves has to stay, so that the others can go on without it.
 //!
-//! The *voters* are the members whose disks count: an entry of the log is *decided*, or final, once a quorum of them
-//! has stored it. A leaving member tells the leader, which proposes a *configuration*, a set of voters, without it. The
-//! old voters decide that configuration, so a voter that left at once could take their quorum along. If a and b vote
-//! and a just went, b could never decide that it votes alone.
+//! A leaving member tells the leader, which proposes a configuration without it. The old voters decide that
+//! configuration, so a voter that left at once could take their quorum along. If a and b vote and a just went, b could
+//! never decide that it votes alone.
 //!
-//! With a fixed number of voters, a voter's *seat* is only ever given to a *spare*, a member with a working disk that
-//! does not vote. For example, a deploy starts three spares and then stops all three voters. The voters stay until the
-//! spares have their seats, which takes a few writes to disk. If there is no spare, the seat stays with its owner, who
-//! leaves at once.
+//! With a fixed number of voters, a voter's seat is only ever given to a spare that has a working disk and no vote yet.
+//! For example, a deploy starts three spares and then stops all three voters. The voters stay until the spares have
+//! their seats, which takes a few writes to disk. If there is no spare, the seat stays with its owner, who leaves at
+//! once.
 //!
 //! Every wait has a deadline, so that one hung member cannot block a departure. See decision 10 in `docs/decisions`.
 
@@ -59,8 +58,7 @@ enum Stage {
 }
 
 /// What any member can see of a change of the voters. Each step of the change alters one of these fields. They are the
-/// *ballot* (the number of the latest attempt to lead), the count of undecided configurations, and the index of the
-/// last decided one.
+/// latest ballot, the count of undecided configurations, and the index of the last decided one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 struct Progress<P> {
     ballot: Option<Ballot<P>>,
@@ -192,8 +190,7 @@ impl<P: Peer> Departure<P> {
         !is_responsible || situation.have_voters_confirmed()
     }
 
-    /// Tells the operator what it means that this member leaves before a spare has safely taken its seat. A *takeover*
-    /// is a person's decision to go on without the missing voters.
+    /// Tells the operator what it means that this member leaves before a spare has safely taken its seat.
     fn explain_giving_up(&self, situation: &Situation<'_, P>) {
         let is_voter = situation.is_voter();
         if is_voter && situation.spares().next().is_some() {
@@ -233,7 +230,7 @@ impl<P: Peer> Situation<'_, P> {
     fn remind_others(&self, effects: &mut Effects<P>) {
         let members = self.peers.members();
         let mut others = self.replica.live_voters();
-        // Members are *ranked* in the order in which the election prefers them as leader.
+        // The members that the election prefers as leader come first.
         others.extend(members.ranked().iter().take(MAX_VOTERS));
         if self.has_fixed_voters() {
             others.extend(self.peers.leader());
@@ -257,8 +254,7 @@ impl<P: Peer> Situation<'_, P> {
         self.peers.founders.is_some()
     }
 
-    /// Returns true if this member is among the *live* voters: those in force, and those of any undecided
-    /// configuration.
+    /// Returns true if this member is a voter in the configuration in force, or in any undecided one.
     fn is_voter(&self) -> bool {
         self.replica.live_voters().contains(&self.me())
     }
@@ -280,8 +276,7 @@ impl<P: Peer> Situation<'_, P> {
         spares.filter(|spare| *spare != self.me())
     }
 
-    /// Returns true if a spare has reported at least this many decided entries of this member's *history*, the log with
-    /// the same origin. `history_id` is the id of a history.
+    /// Returns true if a spare has reported at least this many decided entries of this member's history.
     fn has_spare_with(&self, decided: u64) -> bool {
         let mut statuses = self.spares().filter_map(|spare| self.peers.statuses().get(spare));
         statuses.any(|status| status.history_id() == self.replica.decided_history() && status.decided >= decided)

@@ -1,16 +1,14 @@
 //! Chooses the voters of a group whose number of voters is fixed.
 //!
-//! An entry of the log is *decided*, or final, once a majority of the *voters* has stored it. Suppose that a, b and c
-//! have the three *seats*, or places among the voters, and that c is lost. c is never just dropped, because a quorum
-//! must not get smaller. Instead the leader gives c's seat to a *spare*, a member with a working disk that does not
-//! vote. The leader first *nominates* the spare, which means that it starts to send it the log. It proposes the next
-//! *configuration* (set of voters) once the spare has caught up. Without a spare, c keeps its seat.
+//! Suppose that a, b and c have the three seats among the voters, and that c is lost. c is never just dropped, because
+//! a quorum must not get smaller. Instead the leader gives c's seat to a *spare*, a member with a working disk that
+//! does not vote. The leader first *nominates* the spare, which means that it starts to send it the log. It proposes
+//! the next configuration once the spare has caught up. Without a spare, c keeps its seat.
 //!
 //! The caller may also ask for a [`Swap`], which moves the seat of a voter that is not lost in the same way.
 //!
-//! A voter *can vote* if it is in reach, has a working disk, and agrees with this log. A member's *rank* is its place
-//! in the order in which the election prefers leaders. The number of seats changes only on request. See decisions 10
-//! and 27 in `docs/decisions`.
+//! A voter can vote only if it is in reach, has a working disk, and agrees with this log. The number of seats changes
+//! only on request. See decisions 10 and 27 in `docs/decisions`.
 
 use std::time::Instant;
 
@@ -99,7 +97,7 @@ pub(crate) fn resized<P: Peer>(
     peers: &Peers<P>,
 ) -> Option<Config<P>> {
     let config = replica.prefix().config()?;
-    // The leader sends its log to the spares that it *recruits*, so that they catch up before they get a seat.
+    // The leader sends its log to the spares that it recruits, so that they catch up before they get a seat.
     let grows = count > config.voters.len();
     leading.recruit(if grows { spares(config, peers).take(MAX_VOTERS).collect() } else { Vec::new() });
     // No configuration is proposed while another is undecided (invariant 6 in `log/mod.rs`).

@@ -1,13 +1,12 @@
 //! Changes who votes.
 //!
-//! An entry of the log is *decided*, or final, once a quorum of the *voters* has stored it. Suppose that a, b and c
-//! vote, and that c is gone for good. One more failure would stop the group, so the leader drops c, or gives its
-//! *seat*, its place among the voters, to d.
+//! Suppose that a, b and c vote, and that c is gone for good. One more failure would stop the group, so the leader
+//! drops c, or gives its seat to d.
 //!
-//! The set of voters is a *configuration*, and each change is one [`Config`](crate::Config) entry in the log itself.
-//! The previous voters decide that entry, and it is in force once decided. Only one change is proposed at a time.
-//! Unlike in Raft's changes of a single server, old and new majorities need not overlap, because a new leader needs
-//! promises from a quorum of every configuration that may be in force.
+//! Each change of the voters is one [`Config`](crate::Config) entry in the log itself. The previous voters decide that
+//! entry, and it is in force once decided. Only one change is proposed at a time. Unlike in Raft's changes of a single
+//! server, old and new majorities need not overlap, because a new leader needs promises from a quorum of every
+//! configuration that may be in force.
 //!
 //! | module | question |
 //! | --- | --- |

@@ -1,10 +1,8 @@
 //! Finds the voters that an interrupted change of the voters still needs.
 //!
-//! An entry of the log is *decided*, or final, once a quorum of the *voters* has stored it. A *configuration* is an
-//! entry that names the next voters. Suppose that a, b and c vote, and that the leader proposes the configuration a, d
-//! and e. Then a, d and e fail. b and c have the proposal, and are a majority of the voters in force. But for all that
-//! a new leader knows, the change was decided and the new voters went on to decide more. So it needs a quorum of those
-//! too, and cannot get one.
+//! Suppose that a, b and c vote, and that the leader proposes the configuration a, d and e. Then a, d and e fail. b and
+//! c have the proposal, and are a majority of the voters in force. But for all that a new leader knows, the change was
+//! decided and the new voters went on to decide more. So it needs a quorum of those too, and cannot get one.
 //!
 //! The group must then report that it has no quorum, and say whom it waits for. Otherwise it would look healthy while
 //! it confirms nothing, and would refuse the takeover with which a person gives the missing voters up.
@@ -22,7 +20,7 @@ pub(crate) fn awaited<P: Peer>(replica: &Replica<P>, peers: &Peers<P>) -> BTreeS
     let can_vote = |voter: P| peers.can_vote(voter, replica);
     let own = replica.status();
     let mut awaited = BTreeSet::new();
-    // Each member reports the undecided configurations of its log in its *status*. A new leader adopts the greatest log
+    // Each member reports the undecided configurations of its log in its status. A new leader adopts the greatest log
     // in reach, which is the one from the latest leader, so the proposals in that one count even if this member lacks
     // them.
     for (index, config) in &peers.statuses().greatest(&own).proposed {

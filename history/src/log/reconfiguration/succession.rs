@@ -1,14 +1,11 @@
 //! Moves a member's vote to its new id.
 //!
 //! A member's id is derived from its key, but the oldest data directories have random ids. Such a member gets a new id
-//! when it is upgraded, while its log still names the old one as a *voter*, a member whose disk counts towards a
-//! quorum. If Ana's member is the only voter, its group would wait for the old id for ever.
+//! when it is upgraded, while its log still names the old one as a voter. If Ana's member is the only voter, its group
+//! would wait for the old id for ever.
 //!
 //! So before it starts, the member plays a whole round of Paxos on its own disk, in which the old id decides that the
 //! new one votes. That is safe only if the old id is a quorum all by itself. See decision 11 in `docs/decisions`.
-//!
-//! A *ballot* is the number of one attempt to lead. A *history* is a log with one origin, and a *history* is its id,
-//! which also forms the high part of a ballot. A *takeover* begins another history without a quorum.
 
 use crate::Ballot;
 use crate::log::durable::{Durable, Op};
@@ -31,18 +28,16 @@ pub fn hand_over<P: Peer>(durable: &Durable<P>, from: P, to: P) -> Vec<Op<P>> {
     let acceptor = replica.acceptor();
     let len = replica.len();
 
-    // A leader needs a quorum of every *live* configuration: the set of voters in force, and each one proposed since.
-    // Half of the voters suffice if they include the *tie-breaker*, so the old id can be a quorum of two voters as
-    // well.
+    // A leader needs a quorum of the voters in force, and of each set of voters proposed since. Half of the voters
+    // suffice if they include the tie-breaker, so the old id can be a quorum of two voters as well.
     let live = replica.live_in(len, &Entries::default());
     let is_quorum = |config: &Config<P>| config.is_quorum(QuorumRule::TieBroken, |voter| voter == from);
     let decides_alone = !live.is_empty() && live.iter().all(is_quorum);
-    // A log is *aligned* unless the member has learnt decided entries that it never accepted, and has set its own
-    // aside. A member that has *abandoned* its log for another history lacks that log until it accepts a leader's. In
-    // both cases there may be decided entries that only others know, and the entry below could take the index of one of
-    // them.
+    // The member may have learnt decided entries that it never accepted, and set its own log aside. Or it has abandoned
+    // its log for another history, and has not accepted a leader's yet. In both cases there may be decided entries that
+    // only others know, and the entry below could take the index of one of them.
     let knows_all = acceptor.is_aligned() && (acceptor.accepted().is_some() || acceptor.abandoned().is_none());
-    // A takeover has *failed* if another entry was decided in the place of its own. A log that still has it must not be
+    // A takeover has failed if another entry was decided in the place of its own. A log that still has it must not be
     // decided as it stands.
     if !decides_alone || !knows_all || has_failed_takeover(&replica) {
         return Vec::new();

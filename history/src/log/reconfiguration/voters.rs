@@ -1,20 +1,16 @@
 //! Decides who should vote as members come and go, and tells the application whether the voters have a quorum.
 //!
-//! An entry of the log is *decided*, or confirmed, once a quorum of the *voters* has stored it. Small groups lose
-//! members one by one, and the rest must keep confirming entries. So the leader keeps adapting the *configuration*, the
+//! Small groups lose members one by one, and the rest must keep confirming entries. So the leader keeps adapting the
 //! set of voters. Suppose that a, b and c vote, and a leads:
 //!
 //! - c stays unreachable for some seconds. a proposes a configuration without it, which a and b decide.
-//! - d joins, and stays reachable for a while. a *nominates* it, which makes a send it the log, and proposes to add it
+//! - d joins, and stays reachable for a while. a nominates it, which makes a send it the log, and proposes to add it
 //!   once it has caught up. Beyond [`MAX_VOTERS`], only the leader and the members of the highest rank vote.
 //!
-//! To decide a configuration, half of the voters suffice if they include the *tie-breaker*, the one with the highest
-//! *rank*, or preference in the election. So a group can shrink to a single member. This is dynamic-linear voting
-//! (Jajodia and Mutchler, 1990): see decision 6 in `docs/decisions`. A group that has *founders*, an agreed set of
-//! first voters, has a fixed number of them, which `fixed` chooses.
-//!
-//! A *takeover* is a person's decision to go on without lost voters, and begins another *history*, a log with another
-//! origin. A `HistoryId` is the id of a history, and a *ballot* is the number of one attempt to lead.
+//! To decide a configuration, half of the voters suffice if they include the tie-breaker, the one that ranks highest in
+//! the election. So a group can shrink to a single member. This is dynamic-linear voting (Jajodia and Mutchler, 1990):
+//! see decision 6 in `docs/decisions`. A group that was founded with an agreed set of voters has a fixed number of
+//! them, which `fixed` chooses.
 
 use std::time::Instant;
 
@@ -50,7 +46,7 @@ struct QuorumReport<P> {
     missing: Vec<P>,
 }
 
-/// The place of a configuration's entry. An index alone would not do, because another history can reuse it.
+/// The position of a configuration's entry. An index alone would not do, because another history can reuse it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct ConfigId<P> {
     history: Option<HistoryId<P>>,
@@ -223,9 +219,9 @@ impl<P: Peer> Voters<P> {
         };
         // A voter cannot vote if, for example, it is unreachable, in another history, or its disk has failed.
         let is_missing = |voter: &P| !peers.can_vote(*voter, replica);
-        // A voter in *doubt* may have forgotten its votes, so it counts only beside all others (invariant 8).
+        // A voter in doubt may have forgotten its votes, so it counts only beside all others (invariant 8).
         let is_trusted = |voter| peers.doubts.of(voter).is_none() || !config.voters.iter().any(is_missing);
-        // A majority is not enough if an interrupted change needs other voters, if this member is *suspended* because a
+        // A majority is not enough if an interrupted change needs other voters, if this member is suspended because a
         // voter says that it was removed from the group, or if a takeover has replaced this history for good.
         let mut awaited = pending::awaited(replica, peers);
         let held = awaited.is_empty()

@@ -1,22 +1,18 @@
 //! What a voter must remember for Paxos: its promise, and the log that it has accepted.
 //!
-//! A *voter* is a member whose disk counts towards a quorum. Suppose that the voter b stores Ana's message for the
-//! leader a, which then tells Ana that it is *decided*, or final, and dies. The next leader may hear of that message
-//! from b alone. So b keeps two *ballots*, which number the attempts to lead:
+//! Suppose that the voter b stores Ana's message for the leader a, which then tells Ana that it is decided, and dies.
+//! The next leader may hear of that message from b alone. So b keeps two ballots:
 //!
-//! - It has *promised* one, and accepts nothing under a lower one. That stops a superseded leader from deciding more.
-//! - It has *accepted* its log under one. A new leader continues the greatest log, by that ballot and then by length.
+//! - It has promised one, and accepts nothing under a lower one. That stops a superseded leader from deciding more.
+//! - It has accepted its log under one. A new leader continues the greatest log, by that ballot and then by length.
 //!
 //! Neither may go back, even across a crash, so each change also goes to the disk. Unlike in classic Paxos, one ballot
 //! covers the whole log. The callers check the ballots of messages, and this module only records the result.
 //!
-//! The decided entries are in the *prefix*, which is kept elsewhere. The acceptor holds the *tail*, the accepted
-//! entries after them. If the peer learns decided entries that it never accepted, its log is *set aside*: see
-//! [`LogState`].
+//! The prefix of decided entries is kept elsewhere. The acceptor holds only the tail of accepted entries after it. If
+//! the peer learns decided entries that it never accepted, its log is set aside: see [`LogState`].
 //!
-//! A *configuration* is an entry that names the voters. A *history* is a log with one origin, and its id is a
-//! `HistoryId`. It begins with its founding, or with a *takeover*, in which a person has declared the missing voters
-//! dead. The configuration of a takeover has a *fork*, which says where it leaves the previous history. A peer that
+//! Ballots rank only the logs of one history, and a takeover without a quorum [forks](crate::Fork) another. A peer that
 //! moves to another history does drop its votes, and must confess that in later promises. Comments cite the
 //! [invariants](crate::log#invariants) by number.
 
@@ -54,7 +50,7 @@ pub(crate) struct Acceptor<P> {
     tail: Entries<P>,
     /// The configurations in `tail`, by index.
     configs: BTreeMap<u64, Config<P>>,
-    /// The pieces so far of a *sync*, in which a leader sends its log to replace this one.
+    /// The pieces so far of the log that a leader sends to replace this one.
     staged: Option<Staged<P>>,
 }
 
@@ -348,8 +344,8 @@ impl<P: Peer> Acceptor<P> {
         self.note_abandoned(ballot, effects);
     }
 
-    /// Returns true if the accepted log has all entries of a snapshot. `hash` is the *running hash* where the tail
-    /// begins, which covers all entries up to there.
+    /// Returns true if the accepted log has all entries of a snapshot. `hash` is the running hash where the tail
+    /// begins.
     pub(crate) fn leads_to(&self, snapshot: &Snapshot<P>, hash: RunningHash) -> bool {
         self.is_aligned()
             && (self.tail_start..=self.len()).contains(&snapshot.index)

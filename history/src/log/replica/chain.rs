@@ -1,12 +1,12 @@
-//! Computes the running hash along the entries of a message, whether they are *decided* (final) or not.
+//! Computes the running hash along the entries of a message, whether they are decided or not.
 //!
-//! Ana's member sends her text to everybody, so the leader need not send it again as an entry of the log. It only
-//! *names* the text, and each follower fills it in from its own copy. To prove that this copy is the right one, the
-//! name includes the log's *running hash* after that entry, which covers the entry and all before it.
+//! Ana's member sends her text to everybody, so the leader need not send it again as an entry of the log. It only names
+//! the text, and each follower fills it in from its own copy. To prove that this copy is the right one, the name
+//! includes the log's running hash after that entry, which covers the entry and all before it.
 //!
 //! The log needs the same hash when it decides the entry, and hashing is a large part of a busy member's work. So a
-//! [`Chain`] never hashes what is known. It looks up decided entries in the *prefix*, the decided part of the log. For
-//! undecided ones it leaves its results in the *lookahead*, a cache from which the prefix takes them later.
+//! [`Chain`] never hashes what is known. It looks up the hashes of decided entries in the log's prefix. For undecided
+//! ones it leaves its results in the lookahead cache, from which the prefix takes them later.
 
 use super::Replica;
 use super::checkpoint::Checkpoint;
@@ -14,7 +14,7 @@ use super::prefix::Prefix;
 use crate::log::entry::{Peer, RunningHash};
 use crate::log::piece::Piece;
 
-/// A position in the log with its running hash. It moves on by one *piece* at a time, which is a few entries in a row.
+/// A position in the log with its running hash. It moves on by one [`Piece`] at a time.
 pub(crate) struct Chain<'a, P> {
     prefix: &'a mut Prefix<P>,
     index: u64,
@@ -30,9 +30,8 @@ impl<P: Peer> Replica<P> {
             let hash = prefix.hash_at(len)?;
             return Some(Chain { prefix, index: len, hash });
         }
-        // Beyond the prefix, the hash comes from the *tail*, the undecided entries that this peer has accepted from a
-        // leader. They must reach far enough, and be *aligned*: they do not continue the prefix if this peer has learnt
-        // other decided entries in their place.
+        // Beyond the prefix, the hash comes from the undecided entries that this peer has accepted. They must reach far
+        // enough, and continue the prefix. They do not if this peer has learnt other decided entries in their place.
         if !acceptor.is_aligned() || acceptor.len() < len {
             return None;
         }

@@ -1,8 +1,7 @@
 //! An index of the log together with its running hash.
 //!
-//! The *running hash* at an index is the hash of the entry there and of the running hash before it, so it covers the
-//! whole log up to that index. If hosts a and b have the same one at index 40, their first 40 entries are the same.
-//! From that checkpoint, the hash at 42 takes only entries 41 and 42, even if the earlier ones have left memory.
+//! The log is a hash chain. So if hosts a and b have the same running hash at index 40, their first 40 entries are the
+//! same. From that checkpoint, the hash at 42 takes only entries 41 and 42, even if the earlier ones have left memory.
 
 use crate::log::entry::RunningHash;
 

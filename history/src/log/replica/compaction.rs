@@ -1,15 +1,13 @@
 //! Log compaction: drops old entries from memory, and lets a peer that lacks them skip ahead.
 //!
-//! A log grows for ever, and memory does not. So each peer takes *snapshots*, which summarise the *prefix*, the entries
-//! that it knows to be *decided*, or final. Once host a has a snapshot at index 10,000 on disk, it may drop the entries
-//! up to there from memory. If b returns with only 500, and nobody can send it the rest, it *installs* that snapshot in
-//! their place.
+//! A log grows for ever, and memory does not. So each peer takes snapshots of the entries that it knows to be decided.
+//! Once host a has a snapshot at index 10,000 on disk, it may drop the entries up to there from memory. If b returns
+//! with only 500, and nobody can send it the rest, it installs that snapshot in their place.
 //!
-//! Neither step may undo a vote. Beyond its prefix, a peer has a *tail* of entries that it has accepted under a
-//! *ballot*, the number of one leader's attempt to lead, and the next leader relies on hearing of that log and its
-//! ballot. That log is *aligned* while the tail continues the prefix. If the prefix goes on without the tail, the log
-//! is kept, and *set aside*. It is dropped only if the peer moves to another *history*, that is, a log with another
-//! origin. Comments cite the [invariants of the log](crate::log#invariants) by number.
+//! Neither step may undo a vote. Beyond its decided prefix, a peer has a tail of entries that it has accepted under a
+//! ballot, and the next leader relies on hearing of that log and its ballot. So if the prefix goes on without the tail,
+//! the accepted log is only set aside. It is dropped only if the peer moves to another history. Comments cite the
+//! [invariants of the log](crate::log#invariants) by number.
 
 use bytes::Bytes;
 use tracing::info;
@@ -37,7 +35,7 @@ impl<P: Peer> Replica<P> {
             return self.decide_to(snapshot.index, effects);
         }
         // If a log of another history were merely set aside, it would hold all later entries in memory, and this peer
-        // would try to continue it if it led. `lineage.history_id()` is the id of the snapshot's history.
+        // would try to continue it if it led.
         if self.accepted_history().is_some_and(|accepted| Some(accepted) != snapshot.lineage.history_id()) {
             self.acceptor.abandon_history(self.prefix.decided(), leader_ballot, effects);
         }
@@ -75,8 +73,8 @@ impl<P: Peer> Replica<P> {
 
         // A peer without a vote may never get a leader's log in place of its own. So a log that is set aside must not
         // hold up the trimming once all its indexes are due to leave memory. That log and its ballot stay (invariant
-        // 2). But a peer that *prepares*, or gathers promises in order to lead, has promised its log to itself and
-        // still needs it, and one whose log is of another history may yet have to cut the prefix and return to it.
+        // 2). But a peer that gathers promises in order to lead has promised its log to itself and still needs it, and
+        // one whose log is of another history may yet have to cut the prefix and return to it.
         let is_outdated = !self.acceptor.is_aligned()
             && phase == Phase::NotPreparing
             && self.len() <= droppable

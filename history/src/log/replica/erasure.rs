@@ -5,7 +5,7 @@
 //! [tombstones](crate::erasure) into all entries on their way in, before it stores them or passes them on.
 //!
 //! A tombstone has the hash of the record that it replaces, so to Paxos the two are the same value. That makes it safe
-//! to erase even the *tail*, the entries that this peer has accepted and does not know to be decided.
+//! to erase even the entries that this peer has accepted and does not know to be decided.
 //!
 //! Nothing here changes what the disk has already. The application erases that, since most of it has left memory.
 

@@ -1,17 +1,13 @@
 //! Says which history a replica belongs to, and moves it to another. Only takeovers and merges need this.
 //!
-//! Paxos gives agreement within one *history*, a log with one origin, whose id is a [`HistoryId`]. Suppose that a, b
-//! and c vote in history X, and that c is cut off. Ana believes a and b to be dead, and orders a *takeover* at c. That
-//! *forks* a new history Y off the entries that c knows to be decided ([`Replica::take_over`]). Meanwhile a and b
-//! decide more in X. When they all meet again, one history wins, and the members of the other *switch* to it: they roll
-//! back what they decided after the fork, and take the winner's entries ([`Replica::switch_history`]). `merge` says who
-//! switches, and when.
+//! Paxos gives agreement within one history, whose id is a [`HistoryId`]. Suppose that a, b and c vote in history X,
+//! and that c is cut off. Ana believes a and b to be dead, and orders a takeover at c. That forks a new history Y off
+//! the entries that c knows to be decided ([`Replica::take_over`]). Meanwhile a and b decide more in X. When they all
+//! meet again, one history wins, and the members of the other switch to it: they roll back what they decided after the
+//! fork, and take the winner's entries ([`Replica::switch_history`]). `merge` says who switches, and when.
 //!
-//! A *replica* is one peer's copy of the log. It has a *prefix* of *decided*, or final, entries, and an accepted log,
-//! which is what it has voted for under a *ballot*, the number of one attempt to lead. The undecided end of that log is
-//! its *tail*. If the replica learns decided entries that it never accepted, that log is *set aside*, and otherwise
-//! *aligned*. The two are in different histories while the entry that begins a history is accepted here, but not known
-//! to be decided:
+//! A replica has a prefix of decided entries, and an accepted log, which is what it has voted for. The two are in
+//! different histories while the entry that begins a history is accepted here, but not known to be decided:
 //!
 //! | the replica | `decided_history` | `accepted_history` | `history` | `is_of` |
 //! | --- | --- | --- | --- | --- |
@@ -23,7 +19,7 @@
 //! Each of these methods answers another question:
 //!
 //! - `decided_history`: with whose decided entries must these agree (invariant 1)? Catching up uses it. It is the field
-//!   `chain` of a `Prepare` or `Promise`.
+//!   of that name in a `Prepare` or `Promise`.
 //! - `accepted_history`: with which logs can this one be ranked by ballot and length (invariants 2 and 4)? A new leader
 //!   uses it to choose a log. It is the field `history_id` of a `Prepare` or `Promise`.
 //! - `history`: of which group is this peer a member? The choice of the winner uses it, so a member of X stays one
@@ -31,9 +27,7 @@
 //! - `is_of`: might this log continue in that history? A new leader uses it to tell whose decisions it must learn
 //!   first.
 //!
-//! A `Config` is an entry that names the voters. Memory holds only the decided entries after the *base* of the prefix.
-//! The *lineage* lists the histories that the prefix has passed through. The numbers refer to the [invariants of the
-//! log](crate::log#invariants).
+//! The numbers refer to the [invariants of the log](crate::log#invariants).
 
 use tracing::info;
 

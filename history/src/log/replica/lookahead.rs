@@ -1,13 +1,12 @@
 //! A cache of the running hashes of undecided entries, so that no entry is hashed twice.
 //!
-//! The *running hash* at an index covers the entry there and all before it. The log computes it for each entry that it
-//! decides. But a member often needs it earlier: when the leader proposes Ana's message, it sends the hash in place of
-//! the text, and each follower checks its own copy against that. Hashing is a large part of a busy member's work, so
-//! the result waits here until the entry is decided.
+//! The log is a hash chain, and computes the running hash for each entry that it decides. But a member often needs that
+//! hash earlier: when the leader proposes Ana's message, it sends the hash in place of the text, and each follower
+//! checks its own copy against that. Hashing is a large part of a busy member's work, so the result waits here until
+//! the entry is decided.
 //!
 //! An undecided entry can still be replaced, and a wrong hash in the log would make this member seem to have diverged
-//! from the others. So the log takes a cached hash only for the very entries and preceding hash that it came from. A
-//! *piece* is a few entries in a row.
+//! from the others. So the log takes a cached hash only for the very entries and preceding hash that it came from.
 
 use std::collections::BTreeMap;
 

@@ -1,9 +1,8 @@
 //! One peer's copy of the log, and the rules by which its entries become final.
 //!
 //! A peer must keep apart what it has voted for and what it knows to be final. Suppose that the leader a sends Ana's
-//! message to b. Then b *accepts* it under a's *ballot*, the number of a's attempt to lead. A later leader may still
-//! replace it. Once a quorum of the *voters*, the members whose disks count, has stored it, the message is *decided*,
-//! and stays at its index for good.
+//! message to b. Then b accepts it under a's ballot, and a later leader may still replace it. Once a quorum of the
+//! voters has stored it, the message is decided, and stays at its index for good.
 //!
 //! ```text
 //! index     1 ......... base ......... decided ......... len
@@ -11,22 +10,19 @@
 //!           |            prefix           |     tail      |
 //! ```
 //!
-//! The [`Prefix`] holds the decided entries, and the [`Acceptor`] the *tail* with the ballots. Deciding moves entries
+//! The [`Prefix`] holds the decided entries, and the [`Acceptor`] the tail with the ballots. Deciding moves entries
 //! from the front of the tail to the end of the prefix. [`Snapshots`] summarise the prefix, so that old entries can
 //! leave memory.
 //!
-//! A peer can also *learn* decided entries from another one, without having accepted them. That is no vote, so its
+//! A peer can also learn decided entries from another one, without having accepted them. That is no vote, so its
 //! accepted log stays as it was, with its ballot. It is *set aside* until a leader replaces it, and otherwise called
 //! *aligned*.
 //!
-//! The voters are named by entries of the log, called *configurations*. In a *takeover*, a person has declared the
-//! missing voters dead. Its configuration has a *fork*, which ends one *history*, a log with one origin, and begins
-//! another. The id of a history is a `HistoryId`, and `histories` deals with there being several.
+//! When a person has declared the missing voters dead, a takeover appends a configuration with a [fork](crate::Fork),
+//! which ends one history and begins another. `histories` deals with there being several.
 //!
-//! Entries come in *pieces*, each a batch of one author's messages or a single entry of another kind. In a *sync*, a
-//! leader sends its log to replace that of a follower. `effects.review` has the log work something out anew, such as
-//! who should vote or which history the group prefers. Comments cite the [invariants of the log](crate::log#invariants)
-//! by number, and `validate` checks some of them.
+//! `effects.review` has the log work something out anew, such as who should vote or which history the group prefers.
+//! Comments cite the [invariants of the log](crate::log#invariants) by number, and `validate` checks some of them.
 
 pub(super) mod acceptor;
 pub(super) mod chain;

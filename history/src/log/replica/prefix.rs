@@ -1,20 +1,19 @@
-//! The *prefix*: the entries of the log that this peer knows to be *decided*, or final, and all that follows from them.
+//! The prefix: the entries of the log that this peer knows to be decided, and all that follows from them.
 //!
 //! A group may have decided a million entries, while host a keeps only those after index 990,000 in memory. That index
 //! is the *base*. Host a must still be able to answer for the whole log, so the prefix keeps these results up to date:
 //!
-//! - The *running hash* covers all entries up to an index. By comparing it, a and b see whether their logs agree.
-//! - The *configuration* is the latest entry that names the *voters*, the members whose disks count towards a quorum.
-//! - The *deduplication table* has the number of each author's next message. If Ana's message is in the log twice, it
+//! - The running hash over all entries. By comparing it, a and b see whether their logs agree.
+//! - The latest configuration, which names the voters.
+//! - The deduplication table, with the number of each author's next message. If Ana's message is in the log twice, it
 //!   takes effect only once.
-//! - The *lineage* lists the *histories* that the log has passed through. Founding a group begins one, and so does each
-//!   takeover, in which some members go on without a quorum. The id of a history is a `HistoryId`.
+//! - The lineage of histories that the log has passed through: the one that founded the group, and then one for each
+//!   time that some members took over without a quorum.
 //!
 //! Within a history the prefix only grows. It is cut back only when this peer gives up its history for another. The
 //! results cannot be computed backwards, so they are also kept as of the base, from where they can be computed again.
 //!
-//! Entries are stored in *pieces*, each a batch of one author's messages or a single entry of another kind. Their
-//! *weight* is roughly their size in bytes. Indexes count from 1, so an index is also the length of the log up to it.
+//! Indexes count from 1, so an index is also the length of the log up to it.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;

@@ -1,17 +1,16 @@
 //! Takes snapshots of this peer's log, and sends them to peers that lack entries which it no longer has.
 //!
-//! A *snapshot* summarises the *prefix*, the *decided* or final part of the log, up to some index. It has the hash of
-//! those entries, the *voters* (the members whose disks count towards a quorum), the deduplication table that makes
-//! each message take effect once, and the application's own state. Suppose that host a has decided 10,000 entries since
-//! its last one:
+//! A snapshot summarises the decided prefix of the log up to some index. It has the hash of those entries, the voters,
+//! the deduplication table that makes each message take effect once, and the application's own state. Suppose that host
+//! a has decided 10,000 entries since its last one:
 //!
 //! 1. [`Snapshots::review`] summarises the prefix. If the application has a state, it is asked for that, and the
 //!    snapshot waits until [`Snapshots::keep_state`] brings the answer.
 //! 2. The snapshot goes to the disk.
-//! 3. After [`Snapshots::written`], it *covers* its entries, which may then leave memory.
+//! 3. After [`Snapshots::written`], it covers its entries, which may then leave memory.
 //!
 //! If b later asks for entries that a has dropped, [`Snapshots::send`] gives it the snapshot instead, and b goes on
-//! from there. A *history* is a log with one origin, such as the founding of a group, and a `HistoryId` is its id.
+//! from there.
 
 use bytes::Bytes;
 
@@ -149,8 +148,7 @@ impl<P: Peer> Snapshots<P> {
         self.latest.as_ref().map_or(0, |snapshot| snapshot.index)
     }
 
-    /// Sends the latest snapshot, if there is one. `history_id` is the id of the history that the sender's log belongs
-    /// to.
+    /// Sends the latest snapshot, if there is one.
     pub(crate) fn send(&self, to: P, history_id: HistoryId<P>, effects: &mut Effects<P>) {
         if let Some(snapshot) = &self.latest {
             snapshot.send(to, history_id, effects);
@@ -160,7 +158,7 @@ impl<P: Peer> Snapshots<P> {
 
 impl<P: Peer> Snapshot<P> {
     /// Sends this snapshot to a peer, in pieces if its deduplication table is too long for one message. `history_id` is
-    /// the id of the history that the sender's log belongs to, which may have begun after the snapshot.
+    /// that of the sender's log, which may have begun after the snapshot.
     pub(crate) fn send(&self, to: P, history_id: HistoryId<P>, effects: &mut Effects<P>) {
         let rows: Vec<SessionRow> = self.applied.rows().collect();
         // Even an empty table needs one piece, which carries all the rest.

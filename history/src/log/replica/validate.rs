@@ -1,18 +1,13 @@
 //! Checks after each input that a replica has kept its invariants, so that a bug stops it before it can do harm.
 //!
-//! A *replica* is one peer's copy of the log. Paxos is safe only if no peer goes back on its word. Suppose that b has
-//! promised ballot 5, which means that it will help no leader with a lower number, and that a bug resets this to 4.
-//! Then b could vote for a superseded leader, and the group could lose a message that it has confirmed.
+//! Paxos is safe only if no peer goes back on its word. Suppose that b has promised ballot 5, and that a bug resets
+//! this to 4. Then b could vote for a superseded leader, and the group could lose a message that it has confirmed.
 //!
 //! So the log notes its [`Watermarks`], the values that must never fall, before and after each input. Every build
 //! compares them, which is cheap, and halts the log before anything of a faulty step reaches the disk or a peer. Debug
 //! builds also run [`Replica::validate`], which checks that the parts of the replica fit together.
 //!
-//! The *prefix* is the *decided*, or final, part of the log, and the *tail* has the entries that were accepted after
-//! it. The tail is *aligned* if it continues the prefix, and *set aside* if the prefix has gone on without it. A
-//! *history* is a log with one origin, and its id is a `HistoryId`. A *configuration* is an entry that names the
-//! *voters*, the peers whose disks count towards a quorum. The numbers refer to the [invariants of the
-//! log](crate::log#invariants).
+//! The numbers in the comments refer to the [invariants of the log](crate::log#invariants).
 
 use super::Replica;
 use super::acceptor::LogState;

@@ -1,4 +1,9 @@
 //! The part of another history's log that will replace the end of the own log.
+//!
+//! When two histories meet, the members of the losing one roll back to the last common index, and take the winner's
+//! entries. If this log is `C a b c d` and the other `C a b T e f`, the anchor is index 3, and the suffix is `T e f`.
+//! It arrives in several answers, and is gathered here first, so that the replica can make the whole change in one
+//! transaction.
 
 use super::Request;
 use crate::HistoryId;
