@@ -1,11 +1,11 @@
-//! The silence that a link is forgiven, from its measured round trips (pure).
+//! Works out how long a link may be silent before it counts as dead, from its measured round trips (pure).
 //!
 //! TCP hides loss as delay: each retransmission doubles the wait (RFC 6298). So the smoothed round trip says how long a
 //! few losses in a row will stall a link, and the worst recent one says how long they did.
 
 use std::time::{Duration, Instant};
 
-/// The greatest adaptive timeout, in multiples of the timeout.
+/// The greatest adaptive timeout, in multiples of the configured one.
 pub const MAX_TIMEOUT_FACTOR: u32 = 10;
 
 /// The adaptive timeout in smoothed round trips: enough for three retransmissions in a row.

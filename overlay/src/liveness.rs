@@ -70,7 +70,7 @@ struct Pending {
 pub struct Liveness {
     /// The configured timeout.
     timeout: Duration,
-    /// The least adaptive timeout, which is longer in a large or busy mesh.
+    /// The lower bound of the adaptive timeout, which is longer in a large or busy mesh.
     floor: Duration,
     phase: Phase,
     began: Instant,

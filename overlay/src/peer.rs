@@ -1,4 +1,8 @@
 //! The identity of a peer, its run and its address.
+//!
+//! These three are kept apart because they change separately. When Ana restarts her member on its data directory, it
+//! keeps its [`PeerId`] and gets a higher [`Incarnation`], by which the others tell news of this process from late news
+//! of the last. When her laptop moves to another network, only its [`Address`] changes.
 
 use std::cmp::Ordering;
 use std::fmt;

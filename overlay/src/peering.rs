@@ -1,7 +1,7 @@
 //! The peers to dial, and the connections that become links (pure).
 //!
-//! The *seeds* of a peer are the addresses to join through. The peer dials them and every member that it hears of,
-//! until it has a link to each. [`Peering`] decides, and its caller opens the connections:
+//! A peer dials its seeds and every member that it hears of, until it has a link to each. [`Peering`] decides, and its
+//! caller opens the connections:
 //!
 //! 1. [`Action::Resolve`] asks for the socket addresses behind an address, and [`Peering::handle_resolved`] takes them.
 //! 2. [`Action::Connect`] asks for a connection to each of them at once.

@@ -1,4 +1,9 @@
 //! Reasons why two peers are not linked.
+//!
+//! A [`Refusal`] is what one peer tells another over the wire. A [`DialError`] is what the dialler makes of any failed
+//! attempt, including those that nobody answered. The reason decides what happens next: a peer that has no room for
+//! another link is worth another dial, whereas a removal from the group lasts until somebody undoes it. Answers that
+//! come before the handshake could be forged by anybody on the way, so they are only hints.
 
 use std::fmt;
 

@@ -1,4 +1,12 @@
-//! The exchange of link states between neighbours.
+//! Spreads link states, each peer's list of its neighbours, so that all peers work out the same paths.
+//!
+//! Plain flooding would have every peer repeat each state to all its neighbours, which in a full mesh is almost all
+//! waste. So when host a gains or loses a link, it tells its own neighbours. Host b passes that on to host c only if c
+//! has no link to a, or to the peer from which b heard it. In a healthy mesh nobody passes anything on.
+//!
+//! States travel as changes to a known version. A receiver that lacks that version pulls the whole state. News of new
+//! links is gathered for a moment, because many come at once when a peer joins. Whatever is lost is repaired when
+//! neighbours compare their tables.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;

@@ -1,4 +1,8 @@
-//! The time for which new links are gathered before their announcement.
+//! Decides how long news of new links is gathered before this peer announces it.
+//!
+//! A peer that joins a mesh of fifty makes fifty links in quick succession. Announcing each to all neighbours would
+//! flood the mesh with news that is out of date at once, so one announcement covers many. This module only keeps the
+//! deadlines, and `exchange` sends the messages.
 
 use std::time::{Duration, Instant};
 

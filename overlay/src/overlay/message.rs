@@ -1,4 +1,9 @@
-//! The messages about links between neighbours.
+//! The messages by which neighbours tell each other which links exist, as in link-state routing.
+//!
+//! Each peer numbers the versions of its list of neighbours. If host a loses its link to b, it sends only that
+//! [`Change`], and a receiver that has missed an earlier one asks for the whole [`LinkState`]. Versions count within
+//! one run of a peer's process, and a later run replaces an earlier one, so a peer that restarts need not remember its
+//! last version.
 
 use std::hash::Hasher as _;
 

@@ -1,4 +1,8 @@
 //! The paths from this peer to all others that it can reach.
+//!
+//! If host a has no link to c, but both have one to b, then c is reachable, and b relays a's messages to it. Each peer
+//! on the way decides the next step by itself, so only the first step of a path is kept. Peers appear here by their
+//! numbers in the [`Table`] of link states.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,11 @@
 //! The table of all link states, and the edges that follow from them.
+//!
+//! A link state is one peer's list of its neighbours. If host a lists b, but b does not list a, the link may work in
+//! one direction only, or one of the two states is out of date. So it counts as an *edge*, over which paths may lead,
+//! only if both list it.
+//!
+//! A full mesh of n peers has about n² such items. The table therefore gives each peer a small number, and keeps the
+//! lists as bit sets.
 
 use std::collections::{BTreeMap, BTreeSet};
 

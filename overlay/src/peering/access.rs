@@ -1,4 +1,8 @@
 //! The peers that may not be linked, although they have proved the group's secret.
+//!
+//! The secret alone does not settle who may come in. If the group removes Eve's member, that still has the secret, and
+//! is barred by its id. An operator can also list the only ids that are allowed. And a peer whose history cannot be
+//! mixed with this one's is foreign, and gets only one link in each run, over which it learns why.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,10 @@
 //! The pauses between two dials of the same target.
+//!
+//! A lost peer should be linked again soon after it returns, but a member that knows many dead peers must not dial all
+//! the time. So the pauses grow exponentially, with jitter, and their limit depends on why the peer is missing. If
+//! Ben's host does not answer, the network may heal at any moment, and the limit is seconds. If it refuses the
+//! connection, nobody listens there, and the limit is an hour, because his member will dial by itself when it starts.
+//! Voters and the peers that were lost last keep a short limit in either case.
 
 use std::time::Duration;
 

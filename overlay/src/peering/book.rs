@@ -1,4 +1,11 @@
-//! The targets to dial and their addresses: known members, and *seeds*, the addresses to join through.
+//! The address book: the seeds and known members that this peer dials, and where.
+//!
+//! An address does not identify a member. Ben's laptop may have several, and after his process has ended, a member of
+//! another group may listen on its port. So the book remembers whom it expects at each address, and what it has seen
+//! there. From that it tells whether a member is probably gone, and whether a stranger who answers may be linked.
+//!
+//! The book is bounded, and a long-lived group has many members that will never return. So it also keeps track of the
+//! missing ones that matter most, the voters and those that were lost last, which are dialled more often.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;

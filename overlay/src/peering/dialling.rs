@@ -1,4 +1,11 @@
 //! The course of a dial: its look-up, its connections, and what follows from the outcome.
+//!
+//! Suppose that this peer wants a link to `db.example:8000`. When the dial is due, it asks its caller to resolve the
+//! name, and then to connect to all the resulting addresses at once. When all connections have an outcome, the target
+//! either has a link, or pauses before the next dial. This module does no I/O itself.
+//!
+//! A failed dial is evidence too. If another peer answers at a member's address, that member's process has ended, which
+//! a mere silence would never show.
 
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};

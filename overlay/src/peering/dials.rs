@@ -1,4 +1,10 @@
 //! The dials under way. Each target pauses, waits for a look-up, for its turn, or for its connections.
+//!
+//! A target is an address to join through, or a known member. Suppose that a hundred members start together. Each may
+//! connect to only [`MAX_CONNECTING`] at a time, so the other targets queue, and those that matter most go first.
+//! Targets with the same address share one look-up, because a dead name server can hold it up for a long time.
+//!
+//! This module only keeps each target's stage and deadline. `dialling` moves the targets on, and asks for the I/O.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};

@@ -1,4 +1,8 @@
 //! The outcome of a dial: the sum of its connections to all addresses of one name.
+//!
+//! A name may resolve to several addresses, which are all dialled at once. If its IPv6 address refuses and its IPv4
+//! address times out, the peer may still be alive behind the second, so the dial must not count as refused. The rules
+//! here pick the one result from which the caller decides whether and when to dial again.
 
 use crate::peer::{Address, PeerId};
 use crate::refusal::{DialError, DialFailure, Refusal};
