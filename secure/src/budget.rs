@@ -1,4 +1,8 @@
-//! The bound on answers to first flights (a token bucket).
+//! Limits the rate at which a member answers handshakes, with a token bucket.
+//!
+//! Answering the first flight of a handshake takes costly public-key operations. If hundreds of peers dial at once,
+//! that work must not crowd out the member's established links. So a burst is answered at once, and the other diallers
+//! wait.
 
 use std::time::{Duration, Instant};
 

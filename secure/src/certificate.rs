@@ -1,4 +1,9 @@
 //! Certificates: each binds one run of a peer to the peer's identity key.
+//!
+//! A peer's id follows from its lasting identity key. But each run of its process makes its handshakes with a fresh run
+//! key. So when Ana's member starts, it signs that key and the run's number once. Ben's member checks the signature,
+//! and then knows that whoever holds this run key is Ana's member. A certificate is public, so other peers can pass it
+//! on to those that have no link to her.
 
 use std::fmt;
 

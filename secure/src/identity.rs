@@ -1,4 +1,7 @@
 //! The lasting identity of a peer.
+//!
+//! All members know the group's secret, so that cannot tell them apart. Each therefore has a signing key of its own,
+//! and its id is a hash of the public key. Ben's member can check Ana's id without any registry, and cannot claim it.
 
 use std::fmt;
 use std::str::FromStr;

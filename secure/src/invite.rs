@@ -1,4 +1,8 @@
 //! Invitations: one line that lets somebody join a group.
+//!
+//! A newcomer needs the group's name, its secret and an address to dial. Ana can send Ben all three as one line of
+//! text, or show it as a QR code. The line can also name her member's id, so that Ben's member notices if somebody else
+//! answers at that address.
 
 use std::str::FromStr;
 

@@ -1,5 +1,9 @@
 //! The sealing of relayed messages from end to end: a peer on the way can drop or delay them, and nothing else.
 //!
+//! If hosts a and b have no link, host c passes their messages on, and the encryption of each link ends at c. So a also
+//! encrypts each message for b, with a key that the two derive from the run keys in their certificates. Messages may be
+//! lost or overtake each other on the way, so each carries its number, by which b also rejects a repeat.
+//!
 //! ```text
 //! +-----------------+---------------------+----------+
 //! | number (8 B)    | message, encrypted  | tag      |

@@ -1,4 +1,8 @@
 //! One secret of a group.
+//!
+//! Whoever knows the secret may join. It does not serve as a key itself: each purpose has a key of its own that is
+//! derived from it. So the tag that a member announces on a local network, for example, reveals nothing that would let
+//! a listener in. People compare secrets by a short [`SecretId`], which is safe to show.
 
 use std::fmt;
 use std::str::FromStr;

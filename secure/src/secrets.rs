@@ -1,4 +1,7 @@
 //! The secrets that a member accepts, and their file.
+//!
+//! Members cannot all change their secret at the same instant. If Ana's member accepted only the new one while Ben's
+//! still dialled with the old, the two could not link. So a member accepts a short list, and dials with its first item.
 
 use std::str::FromStr;
 

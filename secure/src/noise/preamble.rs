@@ -1,4 +1,9 @@
 //! The first bytes of a connection, and the few that a stranger may get as an answer. They are not encrypted.
+//!
+//! Two peers that differ in version or secret cannot complete a handshake, so they cannot explain that to each other
+//! under encryption. If Ben dials with an old secret, he would only see the connection close. So the acceptor sends a
+//! few plain bytes from which his member can tell him what is probably wrong. Both ends mix the preamble into the
+//! handshake, so nobody on the way can change it unnoticed.
 
 use crate::crypto::Cipher;
 use crate::field;

@@ -1,4 +1,7 @@
-//! The numbers of the latest messages that came, so that each counts once.
+//! A sliding window against replays, so that each relayed message counts once.
+//!
+//! A peer that relays a sealed message could send it again. Demanding rising numbers would not do, because message 8
+//! may overtake 7 when the path changes. So the receiver remembers which of the latest numbers have come.
 
 /// The messages that may overtake one another when a path changes.
 const WINDOW: u64 = 1024;
