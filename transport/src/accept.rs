@@ -3,12 +3,11 @@
 //! Anybody can connect to the port: host b of the same group, a newcomer with an invitation, or a port scanner. Each
 //! connection gets a task, [`welcome`], which leads it through the steps of `handshake`:
 //!
-//! 1. The *dialler* proves the group's secret, and says who it is in its *hello*.
-//! 2. The rules in `overlay::Peering` say whether that peer may have a *link*, a connection that carries messages. If
-//!    so, this peer *consents*.
+//! 1. The dialler proves the group's secret, and says who it is in its hello.
+//! 2. The rules in `overlay::Peering` say whether that peer may have a link. If so, this peer consents.
 //! 3. The dialler decides whether this connection is the link, because the two may have dialled each other at once.
 //!
-//! A newcomer may prove the *ticket* of a one-time invitation instead. It then gets the secret and no link, and dials
+//! A newcomer may prove the ticket of a one-time invitation instead. It then gets the secret and no link, and dials
 //! again.
 //!
 //! Every step has a time limit, and the number of waiting connections is bounded (see `strangers`), so that strangers

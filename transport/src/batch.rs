@@ -1,8 +1,8 @@
 //! Frames messages once, however many links carry them. It does no I/O.
 //!
 //! Suppose that a leader sends the same hundred messages to ten peers. It puts them into one [`Batch`], which gives
-//! each its header (see `frame`) and packs them into *chunks*, buffers of whole frames. The queues of the ten links
-//! then share those chunks. Only a peer that is reached through a relay needs a copy of its own.
+//! each its header (see `frame`) and packs them into larger buffers (see `chunks`). The queues of the ten links then
+//! share those chunks. Only a peer that is reached through a relay needs a copy of its own.
 
 use bytes::Bytes;
 use overlay::{MAX_MESSAGE_BYTES, Relay};

@@ -1,8 +1,8 @@
 //! Checks that news about a peer names a process that this peer has really started. It does no I/O.
 //!
-//! Peers pass on each other's *link states*, their lists of neighbours. Each state belongs to one *run*, one life of a
+//! Peers pass on each other's lists of neighbours, as in link-state routing. Each such state belongs to one run of a
 //! peer's process, and a later run replaces an earlier one. If host c could invent a later run of host b, everybody
-//! would discard the real b, and b itself would stop. So each whole state travels with the *certificate* of its run,
+//! would discard the real b, and b itself would stop. So each whole state travels with the certificate of its run,
 //! which is signed with b's identity key and also holds the key for relayed messages to b.
 //!
 //! [`Certificates::attach`] adds them to an outgoing message, and [`Certificates::admit`] checks an incoming one. A

@@ -1,8 +1,8 @@
 //! Packs frames into chunks, so that many small messages cost one encryption and one write. It does no I/O.
 //!
-//! A *frame* is a message, or a piece of a long one, behind a short header (see `frame`). A *chunk* is a run of whole
-//! frames, and becomes one encrypted *record* on each link that carries it. If Ana's member sends a hundred short
-//! messages, they lie in one chunk. If it sends them to ten peers, the ten queues can share that chunk.
+//! A *chunk* is a sequence of whole frames (see `frame`), and becomes one encrypted record on each link that carries
+//! it. If Ana's member sends a hundred short messages, they lie in one chunk. If it sends them to ten peers, the ten
+//! queues can share that chunk.
 //!
 //! A frame never spans two chunks, because the receiver rejects a record that ends in the middle of a frame.
 

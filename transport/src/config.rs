@@ -1,8 +1,7 @@
 //! The settings of a mesh: where it listens, who it is, which group it belongs to, and how soon it gives a peer up.
 //!
-//! The *mesh* is one member's set of *links*, its encrypted connections to the other members. By default each link is
-//! pinged every 250 ms. If Ben's machine hangs, Ana's member takes the link to it down after about a second.
-//! `heartbeat` and `supervisor` apply these two times.
+//! By default the link to each other member is pinged every 250 ms. If Ben's machine hangs, Ana's member takes the link
+//! to it down after about a second. `heartbeat` and `supervisor` apply these two times.
 
 use std::net::SocketAddr;
 use std::time::Duration;

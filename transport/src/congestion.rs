@@ -1,8 +1,8 @@
 //! Tells the application when to pause, because a link cannot keep up with it.
 //!
-//! If Ana's member sends faster than Ben's reads, the queue of that link grows. Past a high-water mark the queue
-//! *holds* senders: it asks those that can wait to do so, for a limited time (see `queue`). This module counts such
-//! queues over all links, so that a sender reads one number and need not lock each queue.
+//! If Ana's member sends faster than Ben's reads, the queue of that link grows. Past a high-water mark the queue asks
+//! the senders that can wait to do so, for a limited time (see `queue`). This module counts such queues over all links,
+//! so that a sender reads one number and need not lock each queue.
 
 use std::future::poll_fn;
 use std::sync::atomic::{AtomicUsize, Ordering};

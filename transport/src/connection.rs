@@ -1,10 +1,10 @@
 //! Runs each link from its start to its end, and connects the links with the overlay.
 //!
-//! A *link* is the encrypted connection to one neighbour. The [`Overlay`] is a state machine without I/O. From every
-//! peer's *link state*, the list of its neighbours, it works out who is reachable and by which route.
+//! The [`Overlay`] is a state machine without I/O. From every peer's list of its neighbours (its link state), it works
+//! out who is reachable and by which route.
 //!
 //! - **Sending.** If host a has a link to b, a message goes straight to that link. Otherwise the overlay names a
-//!   neighbour c that relays it, and a *seals* (encrypts) it so that only b can read it.
+//!   neighbour c that relays it, and a encrypts it so that only b can read it.
 //! - **Receiving.** [`Shared::run_link`] passes messages to the application, relayed ones onwards, and link states to
 //!   the overlay.
 //! - **Coming and going.** A link is *announced* while the overlay counts it as up. One that is silent for too long is
@@ -249,8 +249,8 @@ impl Shared {
 
     /// Tells the overlay that a link is up, unless its peer is known to have restarted since it made the link.
     fn announce_up(self: &Arc<Self>, link: &Link) {
-        // A *run* is one life of a peer's process. The overlay soon forgets a run that has ended, but its certificate
-        // stays and keeps earlier runs out.
+        // The overlay soon forgets a run of a peer's process that has ended, but its certificate stays and keeps
+        // earlier runs out.
         let latest = lock(&self.certificates).run_of(link.peer.id);
         self.update_overlay(|overlay| match latest {
             Some(later) if later > link.peer.incarnation => overlay.handle_outdated_link(&link.peer, later),

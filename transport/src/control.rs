@@ -1,8 +1,8 @@
 //! The messages with which the two ends of a connection manage it. The application never sees them.
 //!
-//! When host a dials host b, these messages make the connection their *link*, keep proving that it works, and end it.
-//! They also carry *link states*, each peer's list of its neighbours, from which all peers work out their routes. A
-//! *run* is one life of a peer's process, and its *certificate* proves its identity (see `local`).
+//! When host a dials host b, these messages make the connection their link, keep proving that it works, and end it.
+//! They also carry link states, from which all peers work out their routes, and the certificates that prove which peer
+//! a process is (see `local`).
 //!
 //! The order of the variants and fields is the format on the wire, which released versions read. The test below pins
 //! the bytes.

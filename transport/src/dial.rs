@@ -4,8 +4,8 @@
 //! task [`dial_all`] starts another task that looks up b's name or connects to an address, and reports the outcome
 //! back. So one host that does not answer delays no other dial.
 //!
-//! After the steps of `handshake`, b has *consented*, and the decision is this end's: the connection becomes the *link*
-//! to b, the one that carries messages, or is refused with a reason.
+//! After the steps of `handshake`, b has consented, and the decision is this end's: the connection becomes the one link
+//! to b, or is refused with a reason.
 
 use std::future;
 use std::io;

@@ -1,8 +1,8 @@
 //! What the mesh tells the application: who can be reached, and what they sent.
 //!
-//! A peer is *reachable* if this one has a *link* to it, an encrypted connection of their own, or if other peers can
-//! relay between the two. Suppose that host b starts, sends a message and stops. Host a then gets `Reachable`, `Frames`
-//! and `Unreachable`. If only the link between them breaks while both still reach host c, a gets `Path`.
+//! A peer is reachable if this one has a direct link to it, or if other peers can relay between the two. Suppose that
+//! host b starts, sends a message and stops. Host a then gets `Reachable`, `Frames` and `Unreachable`. If only the link
+//! between them breaks while both still reach host c, a gets `Path`.
 
 use bytes::Bytes;
 use overlay::{Address, DialError, PeerId, PeerInfo, Unreachable};

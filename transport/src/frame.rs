@@ -1,6 +1,6 @@
 //! Marks where each message on a link begins and ends, and what kind it is.
 //!
-//! A *link* is the encrypted TCP connection between two peers. Inside the encryption it carries *frames*:
+//! Inside its encryption, the TCP connection between two peers carries *frames*:
 //!
 //! ```text
 //! +----------------+--------+----------------------+

@@ -1,17 +1,17 @@
 //! Makes both ends of a new connection prove the group's secret and their identities.
 //!
-//! When host a (the *dialler*) connects to host b (the *acceptor*), they exchange three *flights* of a Noise handshake,
-//! whose cryptography is in the crate `secure`. Then they agree on whether to use the connection:
+//! When host a dials host b, they exchange three flights of a Noise handshake, whose cryptography is in the crate
+//! `secure`. Then they agree on whether to use the connection:
 //!
 //! 1. The first flight proves that a knows the secret. Checking it costs b only hashes ([`first_flight`]).
 //! 2. Host b answers, and a's last flight brings its *hello*: its id, name and certificate ([`answer`]).
 //! 3. Host b *consents* with its own hello, or refuses ([`consent`]). So it tells who it is only to a peer that has the
 //!    secret.
-//! 4. Host a decides that this connection is the *link*, or refuses. Without this step, two hosts that dial each other
-//!    at once could each keep another connection (decision 1 in `docs/decisions`).
+//! 4. Host a decides that this connection is the link, or refuses. Without this step, two hosts that dial each other at
+//!    once could each keep another connection (decision 1 in `docs/decisions`).
 //!
 //! [`introduce`] is the dialler's side of the first three steps. A newcomer with a one-time invitation proves its
-//! *ticket* in place of the secret, and gets the secret in place of a hello ([`redeem`], [`hand_out`]).
+//! ticket in place of the secret, and gets the secret in place of a hello ([`redeem`], [`hand_out`]).
 //!
 //! Nothing here has a time limit. The callers in `accept`, `dial` and `probe` set one. `docs/internals/links.md` has
 //! the bytes.

@@ -1,12 +1,12 @@
 //! Decides whether a new connection may begin a handshake, at little cost to this peer. It does no I/O.
 //!
-//! Anybody can connect, and answering a handshake takes costly public-key operations. So the dialler's first bytes, its
-//! *first flight*, must prove that it knows a secret, which takes only a hash to check. Two kinds of secret count:
-//! those of the group, of which there are several while it changes its secret, and the *tickets* of one-time
-//! invitations. Ben's ticket gets him no link, only the group's secret, with which he dials again (see `tickets`).
+//! Anybody can connect, and answering a handshake takes costly public-key operations. So the dialler's first flight
+//! must prove that it knows a secret, which takes only a hash to check. Two kinds of secret count: those of the group,
+//! of which there are several while it changes its secret, and the tickets of one-time invitations. Ben's ticket gets
+//! him no link, only the group's secret, with which he dials again (see `tickets`).
 //!
-//! Eve has no secret, but could record a member's first flight and send it again and again. So the handshake filter
-//! remembers recent flights and rejects repeats, and limits the rate of answers.
+//! Eve has no secret, but could record a member's first flight and send it again and again. So the filter remembers
+//! recent flights and rejects repeats, and limits the rate of answers.
 
 use std::time::Instant;
 

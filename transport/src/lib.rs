@@ -14,6 +14,12 @@
 //! so anyway. It never waits for a slow peer: a queue has a bound, and a link that is stuck for the timeout goes down.
 //! It never allocates by a length that a stranger claims, and no input from the network makes it panic.
 //!
+//! # Terms
+//!
+//! - A *link* is the one encrypted TCP connection between two peers, which are then *neighbours*.
+//! - A *link state* is a peer's list of its neighbours.
+//! - A *run* is one life of a peer's process.
+//!
 //! # Where to read
 //!
 //! - **The interface:** `mesh` has [`Mesh`], with `config`, `event` and `error`. `shared` is the state behind it.

@@ -1,6 +1,6 @@
 //! Sends messages over one established link, and keeps track of whether that link is alive.
 //!
-//! A *link* is the encrypted TCP connection to a neighbour. When host a sends a message to host b:
+//! When host a sends a message to host b over their encrypted TCP connection:
 //!
 //! 1. One of the `send_*` methods puts it into the link's [`Queue`], and wakes the *writer*, the task in
 //!    [`Link::write`]. *Urgent* messages (elections, pings) overtake *bulk* (everything else) there.

@@ -5,8 +5,8 @@
 //! key, ties the three together.
 //!
 //! Certificates are public. If Eve knows the group's secret and shows Ana's certificate, only one thing gives her away:
-//! she made the handshake with another run key than the certificate names. So no *hello*, a peer's introduction, is
-//! believed before [`LocalPeer::certificate_of`] has compared the two.
+//! she made the handshake with another run key than the certificate names. So no peer's hello is believed before
+//! [`LocalPeer::certificate_of`] has compared the two.
 
 use std::cmp::Ordering;
 use std::sync::Arc;

@@ -1,8 +1,8 @@
 //! Locks a mutex without passing on another task's panic.
 //!
-//! A panic ends only the task in which it happens. But if that task held a lock, the mutex would be *poisoned*, and
-//! every other task that unwrapped it would panic too. One link's fault could then stop all links. So this crate takes
-//! its locks through [`lock`].
+//! A panic ends only the task in which it happens. But if that task held a lock, the mutex would be poisoned, and every
+//! other task that unwrapped it would panic too. One link's fault could then stop all links. So this crate takes its
+//! locks through [`lock`].
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 

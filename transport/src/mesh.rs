@@ -1,13 +1,13 @@
 //! The interface of this crate: [`Mesh`] listens, dials, sends and closes.
 //!
 //! Suppose that Ben joins Ana's group. His member calls [`Mesh::listen`], and gives Ana's address to
-//! [`Mesh::add_seed`]. The mesh dials it and makes a *link*, an encrypted connection. Once [`Events`] reports Ana's
-//! member as reachable, [`Mesh::send`] takes messages for it. In the end [`Mesh::close`] says goodbye, so that Ana sees
-//! that Ben has left and not failed.
+//! [`Mesh::add_seed`]. The mesh dials it and makes an encrypted link. Once [`Events`] reports Ana's member as
+//! reachable, [`Mesh::send`] takes messages for it. In the end [`Mesh::close`] says goodbye, so that Ana sees that Ben
+//! has left and not failed.
 //!
-//! A *neighbour* is a peer to which this one has a link. Any other peer is *reachable* if neighbours can relay to it. A
-//! *run* is one life of a peer's process. A *ticket* is the secret of a one-time invitation, and its *bearer* the
-//! newcomer who shows it (see `tickets`). "The layers above" are the users of this crate.
+//! Messages go directly to a neighbour, and are relayed to any other reachable peer. A newcomer with a one-time
+//! invitation first trades its ticket for the group's secret (see `tickets`). "The layers above" are the users of this
+//! crate.
 //!
 //! Most methods only pass a request on to the state in `shared`. A message goes from here through `connection`, which
 //! picks the link, to `link`.

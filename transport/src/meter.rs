@@ -1,8 +1,8 @@
 //! Counts the bytes that a mesh has sent and received, and the links that it has lost, for metrics.
 //!
-//! A *link* is the connection to one peer, and all links add to one [`Meter`]. So when the link to host b breaks and is
-//! made anew, the sums do not fall back. They decide nothing, which is why the counters need no ordering and may be
-//! read at slightly different moments.
+//! The links to all peers add to one [`Meter`]. So when the link to host b breaks and is made anew, the sums do not
+//! fall back. They decide nothing, which is why the counters need no ordering and may be read at slightly different
+//! moments.
 
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -2,7 +2,7 @@
 //!
 //! Before Ben's member joins, it may need to know who listens at an address. [`probe`] makes the handshake, learns the
 //! answer, and withdraws, so the other peer never counts it as reachable. If Ben has a one-time invitation, [`redeem`]
-//! trades its *ticket*, a secret that only the inviter accepts, for the secret of the group.
+//! trades its ticket for the secret of the group.
 
 use std::net::SocketAddr;
 

@@ -2,8 +2,8 @@
 //!
 //! Suppose that host a sends a megabyte of history to host b, and an election begins. If the vote waited behind the
 //! history, it might come too late. So the queue has two lanes: *urgent* frames (elections, pings) overtake *bulk*
-//! (everything else). Each lane keeps its frames in *chunks* of about 16 KiB at most. The link's *writer* task takes a
-//! few chunks at a time, so an urgent frame waits for one write at most.
+//! (everything else). Each lane keeps its frames in chunks of about 16 KiB at most. The link's writer task takes a few
+//! chunks at a time, so an urgent frame waits for one write at most.
 //!
 //! The size of a write follows the link's speed. A *fast* link gets several chunks at once, which saves system calls. A
 //! *thin* link, one on which bulk has had to wait although little was written, gets only a small slice of a chunk.

@@ -1,9 +1,9 @@
 //! Reads the socket of one link, and turns its bytes back into messages.
 //!
-//! When host b sends to host a, the bytes arrive as encrypted *records*, each of which holds whole *frames* (see
-//! `frame`). At a, [`Reader::next`] reads what has arrived, *opens* (decrypts) the complete records in place, and takes
-//! their frames apart. It joins the pieces of long messages, handles the control messages that concern only this link,
-//! and returns everything else to `connection`, in order.
+//! When host b sends to host a, the bytes arrive as encrypted records, each of which holds whole frames (see `frame`).
+//! At a, [`Reader::next`] reads what has arrived, decrypts the complete records in place, and takes their frames apart.
+//! It joins the pieces of long messages, handles the control messages that concern only this link, and returns
+//! everything else to `connection`, in order.
 //!
 //! The end of the stream ends the link at once, so a peer whose process has died is noticed without any timeout.
 //! Malformed bytes end the link too, because nothing behind them could be understood.

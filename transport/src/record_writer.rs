@@ -1,8 +1,7 @@
 //! Encrypts the frames of one link and writes them to its socket, in an order that the receiver can decrypt.
 //!
-//! To *seal* frames is to encrypt them as one *record*. Both ends count the records and use the count as the nonce. If
-//! host a sealed records 7 and 8 but wrote 8 first, or only half of 7, host b could not decrypt them and would end the
-//! link.
+//! Frames are sealed (encrypted) in records. Both ends count the records and use the count as the nonce. If host a
+//! sealed records 7 and 8 but wrote 8 first, or only half of 7, host b could not decrypt them and would end the link.
 //!
 //! So each link has a single [`RecordWriter`], which holds the cipher and the sealed bytes that the socket has not
 //! taken yet. Only the task that has the record writer may write, and it writes those bytes first. This is also why

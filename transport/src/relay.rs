@@ -1,9 +1,9 @@
 //! Writes and reads the header of a relayed message. It does no I/O.
 //!
-//! If hosts a and b have no link to each other, but both have one to c, then c *relays* their messages. Host a *seals*
-//! (encrypts) the message for b, and puts a header before it that names both. Host c reads only the header, and passes
-//! the rest on. The header also counts down the links that the message may still cross, so that it cannot circle for
-//! ever while the peers disagree about the route.
+//! If hosts a and b have no link to each other, but both have one to c, then c relays their messages. Host a encrypts
+//! the message for b, and puts a header before it that names both. Host c reads only the header, and passes the rest
+//! on. The header also counts down the links that the message may still cross, so that it cannot circle for ever while
+//! the peers disagree about the route.
 
 use bytes::Bytes;
 use overlay::{Class, DecodeError, Relay};

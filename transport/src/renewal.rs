@@ -1,9 +1,9 @@
 //! Replaces the links that were made with a secret which the group has dropped.
 //!
 //! Suppose that Ana changes the group's secret to shut Eve out. A secret is proved only in the handshake, so Eve's open
-//! *links* (connections to other members) would go on working. Closing all old links at once would make every member
-//! unreachable for a moment. So each such peer is dialled again, and the new link takes over from the old one. Eve
-//! cannot make a new link, and her old one is closed after [`RENEWAL_TIMEOUT`].
+//! links to other members would go on working. Closing all old links at once would make every member unreachable for a
+//! moment. So each such peer is dialled again, and the new link takes over from the old one. Eve cannot make a new
+//! link, and her old one is closed after [`RENEWAL_TIMEOUT`].
 
 use std::sync::Arc;
 use std::time::Duration;

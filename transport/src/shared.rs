@@ -2,12 +2,12 @@
 //!
 //! When host b dials host a, the connection passes through three stages at a. It is *silent* until b has proved the
 //! group's secret, and *greeted* until both ends have agreed to use it. Both stages are bounded, so that strangers
-//! cannot use up a's descriptors. Then [`Shared::establish`] makes it the *link* to b, and starts the two tasks that
+//! cannot use up a's descriptors. Then [`Shared::establish`] makes it the link to b, and starts the two tasks that
 //! write and read it. There is at most one link to each peer, so a new one replaces the old.
 //!
 //! The decisions are made by two state machines without I/O. [`Peering`] says whom to dial, and which connection
-//! becomes the link. [`Overlay`] says who is reachable, and `connection` drives it. A *run* is one life of a peer's
-//! process. A link is *suspected* when it has timed out but is still open.
+//! becomes the link. [`Overlay`] says who is reachable, and `connection` drives it. A link that has timed out stays
+//! open for a while, as a suspected one, in case it recovers.
 //!
 //! # Locks
 //!

@@ -2,7 +2,7 @@
 //!
 //! If host b hangs, its connection to host a stays open, so only the silence shows that something is wrong. Each echo
 //! of one of a's pings moves the time at which the link *expires* further out, by the timeout. `heartbeat` works out
-//! that timeout, and the interval of the pings. When the time passes, [`take_down`] makes the link *suspected*: it
+//! that timeout, and the interval of the pings. When the time passes, [`take_down`] makes the link suspected: it
 //! carries no messages any longer, and is closed unless it recovers.
 //!
 //! The silence may also be a's own fault. If a's process was stopped or starved, b's answers lie unread in the socket.

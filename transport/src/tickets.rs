@@ -5,8 +5,7 @@
 //! gets the group's secret in return. If Eve finds the e-mail afterwards, the ticket is of no use to her.
 //!
 //! A ticket is *open* until it is *spent*: until somebody uses it, its time is up, or the group drops the secret for
-//! which it was issued. Spent tickets are remembered, so that a late bearer learns why it is refused. A *run* is one
-//! life of the member's process.
+//! which it was issued. Spent tickets are remembered, so that a late bearer learns why it is refused.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};

@@ -1,8 +1,8 @@
 //! Keeps releases that are too old out of a group that has been upgraded, and warns when it may have met one.
 //!
-//! A group's *level* says which features all its members must understand. The *preamble*, the first bytes of a
-//! handshake, names a version of the protocol. A group above level 1 demands a higher version there, which earlier
-//! releases cannot name.
+//! An upgrade raises the group's level, and with it the features that all members must understand. The first bytes of a
+//! handshake, its preamble, name a version of the protocol. A group above level 1 demands a higher version there, which
+//! earlier releases cannot name.
 //!
 //! Suppose that host a is at level 2, and a new host b dials it. Host b does not know the level yet, names the lowest
 //! version, and is turned away. If b is a current release, it dials again at once with the version that a asked for.

@@ -1,9 +1,9 @@
 //! Exchanges single control messages on a connection that is encrypted, but is no link yet.
 //!
 //! After the cryptographic handshake, hosts a and b still have to agree whether to use the connection (see
-//! `handshake`). Each of those few messages is one *frame* in an encrypted *record* of its own. A [`Wire`] has no
-//! buffer, and never reads beyond a record. So whatever the other end sends next is still in the socket when the link's
-//! reader takes over.
+//! `handshake`). Each of those few messages is one frame in an encrypted record of its own. A [`Wire`] has no buffer,
+//! and never reads beyond a record. So whatever the other end sends next is still in the socket when the link's reader
+//! takes over.
 
 use std::io;
 use std::net::Shutdown;

@@ -1,9 +1,9 @@
 //! Remembers whether a socket can be read or written, and wakes the task that waits for it.
 //!
-//! The event loop is *edge-triggered*: the system reports only that a socket has become ready, and does so once.
-//! Suppose that 40 KiB arrive and the reader takes 32. No further event comes for the rest, so a reader that waited for
-//! one would hang. A direction therefore counts as ready until a call shows that it is not, and then as *blocked* until
-//! the next event.
+//! The event loop is edge-triggered: the system reports only that a socket has become ready, and does so once. Suppose
+//! that 40 KiB arrive and the reader takes 32. No further event comes for the rest, so a reader that waited for one
+//! would hang. A direction therefore counts as ready until a call shows that it is not, and then as *blocked* until the
+//! next event.
 
 use std::io;
 use std::sync::Mutex;

@@ -1,9 +1,8 @@
 //! A TCP connection that the event loop serves, with the `AsyncRead` and `AsyncWrite` of `futures`.
 //!
-//! The *event loop* is the one thread that waits for the sockets of all members in this process. A read or write goes
-//! straight to the non-blocking socket. If it would block, the task waits in [`Readiness`] until the loop wakes it. The
-//! traits are implemented for a shared reference, so that a link's reader and writer can use one socket at the same
-//! time.
+//! The event loop's one thread waits for the sockets of all members in this process. A read or write goes straight to
+//! the non-blocking socket. If it would block, the task waits in [`Readiness`] until the loop wakes it. The traits are
+//! implemented for a shared reference, so that a link's reader and writer can use one socket at the same time.
 
 use std::io::{self, Read as _, Write as _};
 use std::net::{Shutdown, SocketAddr};
