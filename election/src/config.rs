@@ -1,4 +1,7 @@
-//! The settings of an election: its speed and its adaptive timeout.
+//! The settings of an election: how often a leader sends heartbeats, and how long the others wait for them.
+//!
+//! Shorter times replace a hung leader sooner, but mistake more pauses for failures. By default, a leader that hangs is
+//! doubted after one second, which is four heartbeats. The other waits are derived from these settings here.
 
 use std::time::Duration;
 

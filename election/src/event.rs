@@ -1,4 +1,7 @@
 //! The output of an election: messages and events.
+//!
+//! The election does no I/O. After each input, the application takes the messages that it must send, and the events
+//! that tell it what has changed, such as who leads.
 
 use std::fmt;
 

@@ -1,4 +1,7 @@
-//! The messages of the election.
+//! The messages of the bully election, in which the highest-ranked reachable member claims the lead.
+//!
+//! Each claim begins a new epoch, like a term in Raft, by which receivers recognise the late messages of an earlier
+//! leader.
 
 use std::time::Duration;
 

@@ -2,7 +2,8 @@
 //!
 //! The application reports the two apart, and they can differ. Carol's laptop is closed, so she is a member but not
 //! reachable. Dan has just connected and is not admitted yet, so he is reachable but not a member. Only a peer that is
-//! both is a *candidate*: it can be elected, and its answers count. The list of members is called the *roster*.
+//! both is a *candidate*: it can be elected, and its answers count. The list of members, or roster, comes from the
+//! leader.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
