@@ -51,7 +51,7 @@ pub(super) fn write_gaps(connection: &Connection, base: u64, gaps: &Gaps) -> rus
     insert.execute(params![Unsigned(base), bytes, sum]).map(drop)
 }
 
-/// Writes those lines of a page that lie in the gaps, and closes the gaps there.
+/// Writes those messages of a page that lie in the gaps, and closes the gaps there.
 pub(super) fn fill(
     connection: &Connection,
     page: &ArchivePage,

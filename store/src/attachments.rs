@@ -1,8 +1,8 @@
 //! Finds out which shared files the stored messages refer to.
 //!
-//! When Ana posts `plan.pdf`, the bytes go into a folder, and the database only gets an *annotation*: an entry beside
-//! her message that describes the file. A backup needs those descriptions to know which files to save, and `--keep` to
-//! know which files no remaining message needs.
+//! When Ana posts `plan.pdf`, the bytes go into a folder, and the database only gets an annotation entry beside her
+//! message that describes the file. A backup needs those descriptions to know which files to save, and `--keep` to know
+//! which files no remaining message needs.
 
 use std::ops::RangeInclusive;
 

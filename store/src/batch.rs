@@ -37,9 +37,9 @@ pub struct Batch {
     pub ops: Vec<Op<PeerId>>,
     /// Old messages from another member. Only those that lie in the gaps of the archive are written.
     pub archive: Option<Box<ArchivePage>>,
-    /// Unconfirmed lines to keep.
+    /// Unconfirmed messages to keep.
     pub pool_add: Vec<LogRecord>,
-    /// Lines that the store no longer needs to keep.
+    /// Messages that the store no longer needs to keep.
     pub pool_remove: Vec<MessageId>,
     /// The members of the group, in an encoding that the store does not read.
     pub roster: Option<Bytes>,
@@ -56,7 +56,7 @@ pub enum Refusal {
     /// An entry of the batch is too large to be stored at all.
     #[error("entry {place} of {weight} bytes is too large: at most {MAX_ENTRY_BYTES}; say less in one")]
     TooLarge {
-        /// The place of the entry.
+        /// The index of the entry.
         place: u64,
         /// The size of the entry in bytes.
         weight: usize,
@@ -64,12 +64,12 @@ pub enum Refusal {
     /// An entry does not follow the last one, or a snapshot lies beyond it.
     #[error("number {given} does not follow entry {last}: append entries in order, or truncate first")]
     Gap {
-        /// The place of the entry or the snapshot.
+        /// The index of the entry or the snapshot.
         given: u64,
-        /// The last place in the log.
+        /// The last index in the log.
         last: u64,
     },
-    /// The store cannot hold this place.
+    /// The store cannot hold this index.
     #[error("number {0} cannot be stored: from 1 to {max}", max = i64::MAX)]
     Place(u64),
     /// The change concerns entries before the snapshot with which the log begins.
@@ -98,7 +98,7 @@ impl Batch {
     /// Returns the approximate size of the batch, in memory and on disk.
     pub fn weight(&self) -> usize {
         let ops = self.ops.iter().map(op_weight).sum::<usize>();
-        // The text of a line also has a column of its own.
+        // The text of a message also has a column of its own.
         let archive = self.archive.as_ref().map_or(0, |page| 2 * page.weight());
         let pool = self.pool_add.iter().map(say_weight).sum::<usize>();
         let gone = self.pool_remove.len() * size_of::<MessageId>();
@@ -124,7 +124,7 @@ fn op_weight(op: &Op<PeerId>) -> usize {
 }
 
 fn entry_weight(entry: &Entry<PeerId>) -> usize {
-    // The text of a line also has a column of its own.
+    // The text of a message also has a column of its own.
     let text = if let Entry::Record(record) = entry { record.body.len() } else { 0 };
     entry.weight() + text
 }

@@ -178,12 +178,12 @@ fn unstorable(error: DecodeError) -> rusqlite::Error {
     rusqlite::Error::ToSqlConversionFailure(Box::new(error))
 }
 
-/// Writes entries that follow the place `after`.
+/// Writes entries that follow the index `after`.
 pub(super) fn write_entries(connection: &Connection, after: u64, entries: &Entries<PeerId>) -> rusqlite::Result<()> {
     write_rows(Insert::new(connection)?, after, entries)
 }
 
-/// Replaces the entries of a table that follow the place `after`.
+/// Replaces the entries of a table that follow the index `after`.
 pub(super) fn replace_entries(
     connection: &Connection,
     table: &str,
@@ -258,8 +258,8 @@ pub(super) fn entry(row: &SqlRow<'_>) -> Result<Row> {
     Ok(entry)
 }
 
-/// Reads the entries that `sql` selects after a place. It stops at the first gap, and when `room` returns false for the
-/// size of an entry.
+/// Reads the entries that `sql` selects after an index. It stops at the first gap, and when `room` returns false for
+/// the size of an entry.
 pub(super) fn entries(
     connection: &Connection,
     sql: &str,
@@ -285,7 +285,7 @@ pub(super) fn entries(
     Ok(entries.into())
 }
 
-/// Reads the place of an entry from its first column.
+/// Reads the index of an entry from its first column.
 pub(super) fn index(row: &SqlRow<'_>) -> Result<Index> {
     Index::new(unsigned(row, 0)?).ok_or_else(|| Unread::Damaged("an entry with number 0".into()))
 }
@@ -386,14 +386,14 @@ pub(super) fn pool(connection: &Connection) -> Result<Vec<LogRecord>> {
     Ok(pool)
 }
 
-/// Encodes a line that is kept outside the log, and returns its checksum too.
+/// Encodes a message that is kept outside the log, and returns its checksum too.
 pub(super) fn encode_line(record: &LogRecord) -> rusqlite::Result<(Vec<u8>, i64)> {
     let line = encode(record)?;
     let sum = pool_sum(record.id, &line).finish();
     Ok((line, sum))
 }
 
-/// Reads such a line from the columns `session, number, line, checksum`.
+/// Reads such a message from the columns `session, number, line, checksum`.
 pub(super) fn line(row: &SqlRow<'_>) -> Result<LogRecord> {
     let session = Session::new(Uuid::from_bytes(row.get(0)?));
     let id = MessageId { session, number: unsigned(row, 1)? };

@@ -1,8 +1,8 @@
 //! Turns a group of batches into one SQLite transaction.
 //!
 //! A sync takes far longer than a write. So if three batches have gathered while the disk was busy,
-//! [`Database::commit`] writes them together, with any other waiting work, and syncs once (a *group commit*). If none
-//! of them promises anything to another member, it does not sync at all.
+//! [`Database::commit`] writes them together, with any other waiting work, and syncs once (a group commit). If none of
+//! them promises anything to another member, it does not sync at all.
 //!
 //! The writer also keeps some of the database in memory, such as the bounds of the log. A commit can fail, for example
 //! on a full disk, and is then repeated. So it works on copies of those values, and adopts them only once it has
@@ -344,7 +344,7 @@ fn apply_pool(transaction: &Transaction<'_>, batch: &Batch) -> Result<()> {
     Ok(())
 }
 
-/// Deletes the entries after a place, and the snapshots that depend on them.
+/// Deletes the entries after an index, and the snapshots that depend on them.
 fn cut(transaction: &Transaction<'_>, place: u64) -> Result<()> {
     execute_at(transaction, "DELETE FROM entries WHERE idx > ?", place)?;
     execute_at(transaction, "DELETE FROM snapshot WHERE idx > ?", place)

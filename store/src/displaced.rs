@@ -136,7 +136,7 @@ fn save_texts(connection: &Connection, kept: u64, decided: u64) -> Result<usize>
     )
 }
 
-/// Returns as many displaced lines as fit one message, after a Lamport time and session.
+/// Returns as many displaced messages as fit one message between members, after a Lamport time and session.
 pub(super) fn page(connection: &Connection, after: Option<(u64, Session)>) -> columns::Result<Vec<LogRecord>> {
     let (lamport, session) = match after {
         Some((lamport, session)) => (lamport.cast_signed(), session.uuid()),

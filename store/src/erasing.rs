@@ -1,7 +1,7 @@
 //! Removes the text of retracted messages from the disk, without holding up the chat.
 //!
 //! Suppose that Ana pastes a password, and retracts it. Her entry cannot simply be deleted, because the log is a hash
-//! chain. It is replaced by a *tombstone*, which carries the running hashes before and after it. A [`chat::Eraser`]
+//! chain. It is replaced by a tombstone, which carries the running hashes before and after it. A [`chat::Eraser`]
 //! decides which messages are erased, and what remains of each.
 //!
 //! For an old entry, computing those hashes can mean reading the whole log. The writer must not pause for so long, so

@@ -2,7 +2,7 @@
 //!
 //! A retracted password may be in several tables: in the log, among the unconfirmed messages, or among those that a
 //! merge has cut from the log. A [`Plan`] lists those rows, and this module rewrites each of them. The log is a hash
-//! chain, so a *tombstone* in it carries the running hashes around the entry. Otherwise this member would seem to have
+//! chain, so a tombstone in it carries the running hashes around the entry. Otherwise this member would seem to have
 //! diverged.
 //!
 //! In a running store, the plan is made on another thread, and the tables may have changed since. So each row is read
@@ -46,7 +46,7 @@ pub(super) fn carry_out(connection: &Connection, plan: &Plan, bounds: LogBounds)
     Ok(())
 }
 
-/// Erases the row at a place, if that still has a message to erase.
+/// Erases the row at an index, if that still has a message to erase.
 fn erase(connection: &Connection, place: Place, plan: &Plan, bounds: LogBounds) -> columns::Result<()> {
     let eraser = &*plan.eraser;
     match place {

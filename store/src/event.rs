@@ -1,8 +1,8 @@
 //! Tells the application what has become of its writes.
 //!
-//! The application never waits for the disk. It hands in a batch of changes with a number, the *ticket*, and goes on. A
-//! voter may acknowledge the entries of batch 7 only after `Written { ticket: 7 }`, or a later ticket. If the disk is
-//! full, it gets `WriteFailed` instead, and then `Recovered` and `Written` once somebody has made room.
+//! The application never waits for the disk. It hands in a batch of changes with a ticket number, and goes on. A voter
+//! may acknowledge the entries of batch 7 only after `Written { ticket: 7 }`, or a later ticket. If the disk is full,
+//! it gets `WriteFailed` instead, and then `Recovered` and `Written` once somebody has made room.
 
 /// An event of the store.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -1,8 +1,8 @@
 //! Stores the initial configuration of a group, and keeps earlier releases away from data that they would misread.
 //!
-//! The *initial configuration* lists the founders of a group with fixed voters, and identifies that group. The *level*
-//! is the version of the rules by which any group reads its log. Suppose that a group rises to level 4, and somebody
-//! then starts an older release on one of its directories. That release would replay the log by the wrong rules.
+//! A group with fixed voters is identified by its initial configuration, which lists its founders. Any group can also
+//! raise the level of the rules by which it reads its log. Suppose that a group rises to level 4, and somebody then
+//! starts an older release on one of its directories. That release would replay the log by the wrong rules.
 //!
 //! Every release refuses a database whose schema version it does not know. So storing an initial configuration or a
 //! level raises that version, even where no table changes.

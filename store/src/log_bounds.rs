@@ -19,16 +19,15 @@ use super::batch::{MAX_ENTRY_BYTES, Refusal};
 pub(super) struct LogBounds {
     /// The index of the last entry.
     pub(super) last: u64,
-    /// The last place that is surely decided.
+    /// The last index that is surely decided.
     pub(super) decided: u64,
-    /// The place before the first entry of the log. Any rows up to it are the [archive](super::archive).
+    /// The index before the first entry of the log. Any rows up to it are the [archive](super::archive).
     pub(super) base: u64,
-    /// The place of the latest snapshot, or 0 without one. It is never lower than `base`.
+    /// The index of the latest snapshot, or 0 without one. It is never lower than `base`.
     pub(super) folded: u64,
     /// The number of times that decided entries left the log. All derived data must then be built again.
     pub(super) cuts: u64,
-    /// The index after which accepted entries were moved to the table `divergent_suffix`, for the next leader to
-    /// settle.
+    /// The index after which accepted entries were moved to the table `aside`, for the next leader to settle.
     pub(super) fork: Option<u64>,
     /// The number of entries set aside.
     pub(super) divergent_suffix: u64,
@@ -134,7 +133,7 @@ impl LogBounds {
     }
 }
 
-/// Returns the place if SQLite can store it. SQLite's numbers end at 2^63 - 1.
+/// Returns the index if SQLite can store it. SQLite's numbers end at 2^63 - 1.
 fn storable(place: u64) -> Result<u64, Refusal> {
     if place > 0 && i64::try_from(place).is_ok() { Ok(place) } else { Err(Refusal::Place(place)) }
 }

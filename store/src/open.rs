@@ -54,11 +54,11 @@ pub struct Found {
     /// The promises and the log of this peer. The log has only the entries after the latest snapshot, which replaces
     /// the earlier ones.
     pub durable: Durable<PeerId>,
-    /// The place after which all entries are on disk, without a gap.
+    /// The index after which all entries are on disk, without a gap.
     pub first: u64,
     /// The indexes up to `first` whose messages the disk lacks.
     pub gaps: Gaps,
-    /// The unconfirmed lines.
+    /// The unconfirmed messages.
     pub pool: Vec<LogRecord>,
     /// The members of the group at the last run.
     pub roster: Option<Bytes>,
@@ -456,7 +456,7 @@ fn load_log(connection: &Connection, log: &mut Log) -> Result<Durable<PeerId>, T
     })
 }
 
-/// Reads all entries of a table after a place. The last one must be at the place `last`.
+/// Reads all entries of a table after an index. The last one must be at the index `last`.
 fn load_entries(connection: &Connection, table: &str, after: u64, last: u64) -> Result<Entries<PeerId>, Trouble> {
     let sql = format!("SELECT {ENTRY} FROM {table} WHERE idx > ? ORDER BY idx");
     let entries = columns::entries(connection, &sql, after, |_| true)?;

@@ -23,7 +23,7 @@ impl Patterns<'_> {
     ///
     /// # Errors
     ///
-    /// The lines cannot be read, or too many requests wait.
+    /// The messages cannot be read, or too many requests wait.
     pub fn search<T, F>(
         self,
         pattern: Pattern,

@@ -5,8 +5,8 @@
 //! SQLite's write-ahead log, a second connection sees the state after one commit, and neither waits for the writer nor
 //! delays it. Reads include a batch as soon as the writer has answered it.
 //!
-//! Peers get *entries* of all kinds, and people get only the chat messages among them, the *lines*. Every answer is
-//! bounded, so that no request loads the whole history into memory.
+//! Peers get entries of all kinds, and people get only the chat messages among them. Every answer is bounded, so that
+//! no request loads the whole history into memory.
 
 use group::{HistoryError, Line, Page};
 use history::{Entries, Index};
@@ -17,10 +17,10 @@ use super::columns::{self, ENTRY};
 use super::damage::Damage;
 use super::row::Row;
 
-/// The most lines in one answer.
+/// The most messages in one answer.
 pub(crate) const MAX_ROWS: usize = 10_000;
 
-/// The approximate limit of an answer in bytes. The first line is returned whatever its size.
+/// The approximate limit of an answer in bytes. The first message is returned whatever its size.
 pub(crate) const MAX_ANSWER_BYTES: usize = 8 << 20;
 
 /// The state of the thread that reads.
@@ -29,7 +29,7 @@ pub(super) struct Reader {
     pub(super) damage: Damage,
 }
 
-/// An answer with at most `limit` lines, which grows row by row.
+/// An answer with at most `limit` messages, which grows row by row.
 #[derive(Default)]
 pub(super) struct Answer {
     pub(super) page: Page,
@@ -38,7 +38,8 @@ pub(super) struct Answer {
 }
 
 impl Answer {
-    /// Adds the line of a row. If the answer is full, it notes that there are more lines instead, and returns false.
+    /// Adds the message of a row. If the answer is full, it notes that there are more messages instead, and returns
+    /// false.
     pub(super) fn try_add(&mut self, row: Row) -> bool {
         let lines = &mut self.page.lines;
         self.bytes += row.weight();
@@ -56,7 +57,7 @@ impl Answer {
 }
 
 impl Reader {
-    /// Returns the log's entries after a place. The result is empty if the log lacks the entry right after the place.
+    /// Returns the log's entries after an index. The result is empty if the log lacks the entry right after the index.
     pub(super) fn entries_after(
         &mut self,
         after: u64,
@@ -76,13 +77,13 @@ impl Reader {
         self.damage.note(columns::entries(&self.connection, &sql, after, has_room))
     }
 
-    /// Checks that the log on disk has every entry after a place.
+    /// Checks that the log on disk has every entry after an index.
     pub(super) fn has_all_after(&self, after: u64) -> Result<(), HistoryError> {
         let base = self.damage.note(columns::log(&self.connection))?.bounds.base;
         if after < base { Err(HistoryError::Gone(base + 1)) } else { Ok(()) }
     }
 
-    /// Returns the lines from a place on, or else the last ones, confirmed or not.
+    /// Returns the messages from an index on, or else the last ones, confirmed or not.
     pub(super) fn lines(&mut self, from: Option<Index>, limit: usize) -> Result<Page, HistoryError> {
         let order = if from.is_some() { "ASC" } else { "DESC" };
         let sql = format!("SELECT {ENTRY} FROM entries WHERE session IS NOT NULL AND idx >= ? ORDER BY idx {order}");
@@ -94,7 +95,7 @@ impl Reader {
         Ok(page)
     }
 
-    /// Returns the last lines before a place.
+    /// Returns the last messages before an index.
     pub(super) fn lines_before(&mut self, before: Index, limit: usize) -> Result<Page, HistoryError> {
         let sql = format!("SELECT {ENTRY} FROM entries WHERE session IS NOT NULL AND idx < ? ORDER BY idx DESC");
         let mut page = self.damage.note(self.read_lines(&sql, before.number(), limit))?;

@@ -1,7 +1,7 @@
 //! Stores the chat's data that is not in the log, as keys and values that the store does not interpret.
 //!
-//! One example is a waiting private message. Another is a *fact*, such as a retraction, which members pass on to each
-//! other for good. If a flipped bit made it name another message, the whole group would retract that one. So a damaged
+//! One example is a waiting private message. Another is a fact that members gossip and keep for good, such as a
+//! retraction. If a flipped bit made it name another message, the whole group would retract that one. So a damaged
 //! record must never be read.
 //!
 //! A fact is its row's key, of which the table's unique index holds a second copy, and SQLite can compare the two.

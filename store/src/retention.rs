@@ -4,8 +4,8 @@
 //! the thread that reads. The member takes that part out of its memory and the search index, and [`delete`] removes it
 //! in the writer's transaction. This repeats until nothing has expired.
 //!
-//! The *archive* goes first. It consists of the rows before the start of the log, which only people read, so it can be
-//! cut anywhere. The log itself can be cut only at a snapshot, which then stands for the deleted entries.
+//! The archived rows before the start of the log go first. Only people read them, so they can be cut anywhere. The log
+//! itself can be cut only at a snapshot, which then stands for the deleted entries.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;

@@ -18,14 +18,14 @@ use super::batch::ROW_OVERHEAD;
 /// One entry: its encoding for peers, and beside it the columns that people query.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Row {
-    /// The place of the entry.
+    /// The index of the entry.
     pub(super) index: Index,
     /// The kind of entry, for people who query the table: `line`, `entry` (of the application), `proposal`, `vote`,
     /// `voters`, `note` or `skip`.
     pub(super) kind: String,
     /// The encoded entry.
     pub(super) entry: Bytes,
-    /// The line of chat, if the entry is one and this version can read it.
+    /// The chat message, if the entry is one and this version can read it.
     pub(super) line: Option<Message>,
 }
 
@@ -61,8 +61,8 @@ impl Row {
     }
 }
 
-/// Decodes a line, or an entry that may be one. Up to version 3 of the tables, lines end before their optional author.
-/// So a second attempt appends a zero byte, which encodes `None`.
+/// Decodes a message, or an entry that may be one. Up to version 3 of the tables, messages end before their optional
+/// author. So a second attempt appends a zero byte, which encodes `None`.
 pub(super) fn decode_said<T: for<'a> Deserialize<'a>>(bytes: &[u8]) -> Result<T, DecodeError> {
     overlay::decode(bytes).or_else(|error| overlay::decode(&[bytes, &[0]].concat()).map_err(|_| error))
 }

@@ -42,7 +42,8 @@ use super::{displaced, schema};
 /// The version of the index. A change of the indexed data raises it, and the store then rebuilds older indexes.
 const VERSION: i64 = 3;
 
-/// The most lines that one transaction indexes: enough for speed, and few enough not to delay the closing of the store.
+/// The most messages that one transaction indexes: enough for speed, and few enough not to delay the closing of the
+/// store.
 const CHUNK: usize = 5_000;
 
 /// The most entries whose words are erased one by one, which takes seconds. If more expire at once, the index is
@@ -82,7 +83,7 @@ pub(super) struct Searcher {
 }
 
 impl Searcher {
-    /// Returns the newest confirmed lines before a place that match, at most `limit`.
+    /// Returns the newest confirmed messages before a log index that match, at most `limit`.
     pub(super) fn search(&mut self, pattern: &Pattern, before: u64, limit: usize) -> Result<Page, HistoryError> {
         let query = Query { pattern, before: i64::try_from(before).unwrap_or(i64::MAX), limit };
         match self.search_words(&query) {
@@ -93,8 +94,8 @@ impl Searcher {
         }
     }
 
-    /// Takes the lines up to an index out of the index, before the history deletes them. An index that cannot do that
-    /// is removed.
+    /// Takes the messages up to a log index out of the search index, before the history deletes them. A search index
+    /// that cannot do that is removed.
     pub(super) fn forget(&mut self, through: u64) {
         self.open_existing();
         let Some(index) = &mut self.index else { return };
@@ -194,7 +195,7 @@ impl Searcher {
             self.index = Some(opened.map_err(Failure::Index)?);
         }
         let Some(index) = &mut self.index else { return Err(Failure::Ended) };
-        // One transaction covers both steps, so the search finds exactly the lines that were indexed.
+        // One transaction covers both steps, so the search finds exactly the messages that were indexed.
         let history = self.history.transaction().map_err(|error| Failure::History(error.into()))?;
         update(index, &history, self.peer, &self.erasing, &self.ending)?;
         if query.pattern.terms().is_empty() {
@@ -216,7 +217,7 @@ enum Failure {
 /// A query to the index.
 struct Query<'a> {
     pattern: &'a Pattern,
-    /// The place before which lines must stand.
+    /// The log index before which messages must stand.
     before: i64,
     limit: usize,
 }
@@ -231,7 +232,7 @@ fn open(path: &Path, peer: PeerId) -> rusqlite::Result<Connection> {
         return create(path, peer);
     }
     schema::use_write_ahead_log(&connection)?;
-    // After a loss of power, the next search indexes the lost lines again.
+    // After a loss of power, the next search indexes the lost messages again.
     schema::set_synchronous(&connection, false)?;
     Ok(connection)
 }
@@ -256,8 +257,8 @@ fn cover(connection: &Connection, peer: PeerId, cuts: u64, upto: u64) -> rusqlit
     Ok(())
 }
 
-/// Indexes the lines confirmed since the last time. Starts again from the first line if confirmed lines have left the
-/// history since, or older ones have joined it.
+/// Indexes the messages confirmed since the last time. Starts again from the first message if confirmed messages have
+/// left the history since, or older ones have joined it.
 fn update(
     index: &mut Connection,
     history: &Connection,
@@ -277,7 +278,7 @@ fn update(
     Ok(())
 }
 
-/// Returns the last place up to which this history is indexed. Empties an index of another history first, and then
+/// Returns the log index up to which this history is indexed. Empties a search index of another history first, and then
 /// returns 0.
 fn covered(index: &Connection, peer: PeerId, cuts: u64) -> rusqlite::Result<u64> {
     let row = index
@@ -299,7 +300,8 @@ fn covered(index: &Connection, peer: PeerId, cuts: u64) -> rusqlite::Result<u64>
     Ok(0)
 }
 
-/// Indexes up to [`CHUNK`] lines in one transaction, and returns the place up to which the index is then complete.
+/// Indexes up to [`CHUNK`] messages in one transaction, and returns the log index up to which the search index is then
+/// complete.
 fn update_chunk(
     index: &mut Connection,
     history: &Connection,
@@ -329,7 +331,7 @@ fn update_chunk(
             add.execute(params![Unsigned(place), tokens(&text)]).map_err(Failure::Index)?;
         }
         taken += 1;
-        // The query has reached its limit, so the range may have more lines.
+        // The query has reached its limit, so the range may have more messages.
         if taken == CHUNK {
             upto = place;
         }
@@ -339,7 +341,7 @@ fn update_chunk(
     Ok(upto)
 }
 
-/// Removes the words of the lines up to an index.
+/// Removes the words of the messages up to an index.
 fn forget(index: &mut Connection, history: &Connection, peer: PeerId, through: u64) -> columns::Result<()> {
     let cuts = edition(history)?;
     let mut upto = covered(index, peer, cuts)?;
@@ -359,7 +361,7 @@ fn forget(index: &mut Connection, history: &Connection, peer: PeerId, through: u
     Ok(())
 }
 
-/// Removes the words of the lines that a plan erases.
+/// Removes the words of the messages that a plan erases.
 fn erase(index: &mut Connection, history: &Connection, peer: PeerId, plan: &Plan) -> columns::Result<()> {
     let cuts = edition(history)?;
     // This also empties an index of another history, which may have the words under another number.
@@ -375,8 +377,8 @@ fn erase(index: &mut Connection, history: &Connection, peer: PeerId, plan: &Plan
     if schema::empty_write_ahead_log(index)? { Ok(()) } else { Err(Unread::Damaged("the index is in use".into())) }
 }
 
-/// Removes the words of the lines after one index up to another. The table keeps no text, so it must be told each
-/// line's words.
+/// Removes the words of the messages after one index up to another. The table keeps no text, so it must be told each
+/// message's words.
 fn remove_lines(index: &Connection, history: &Connection, after: u64, last: u64) -> rusqlite::Result<()> {
     let mut lines =
         history.prepare_cached("SELECT idx, text FROM entries WHERE idx > ? AND idx <= ? AND session IS NOT NULL")?;
@@ -396,7 +398,7 @@ fn note_erased(index: &Connection, place: u64) -> rusqlite::Result<()> {
     index.prepare_cached("INSERT OR IGNORE INTO erased VALUES (?)")?.execute([Unsigned(place)]).map(drop)
 }
 
-/// Returns the index up to which all lines have been removed.
+/// Returns the index up to which all messages have been removed.
 fn forgotten(index: &Connection, cuts: u64) -> rusqlite::Result<u64> {
     index.query_row("SELECT coalesce(max(upto), 0) FROM forgotten WHERE cuts = ?", [Unsigned(cuts)], unsigned::first)
 }
@@ -415,7 +417,7 @@ fn tokens(text: &str) -> String {
     Words::of(text).iter().collect::<Vec<_>>().join(" ")
 }
 
-/// Looks at the lines that have all the pattern's words, the newest first. The index knows neither their order nor
+/// Looks at the messages that have all the pattern's words, the newest first. The index knows neither their order nor
 /// authors.
 fn find(index: &Connection, history: &Connection, query: &Query<'_>) -> Result<Page, Failure> {
     let term = |(word, is_prefix)| format!("\"{word}\"{}", if is_prefix { "*" } else { "" });
@@ -439,7 +441,7 @@ fn find(index: &Connection, history: &Connection, query: &Query<'_>) -> Result<P
     Ok(answer.page)
 }
 
-/// Looks at all confirmed lines, the newest first, for a pattern without words.
+/// Looks at all confirmed messages, the newest first, for a pattern without words.
 fn scan(history: &Connection, query: &Query<'_>) -> columns::Result<Page> {
     let sql =
         format!("SELECT {ENTRY} FROM entries WHERE session IS NOT NULL AND idx < ? AND idx <= ? ORDER BY idx DESC");

@@ -1,8 +1,8 @@
 //! Encodes the log's snapshots as bytes. This module does no I/O.
 //!
 //! A snapshot stands for all entries up to an index, so that a start need not read them. It includes a deduplication
-//! table with a row for each run of a sender (a *session*). That table can outgrow the encoding that peers share, which
-//! is limited to the length of a message. So the bytes consist of several pieces, each after its length:
+//! table with a row for each sender's session. That table can outgrow the encoding that peers share, which is limited
+//! to the length of a message. So the bytes consist of several pieces, each after its length:
 //!
 //! ```text
 //! | length | head | length | up to 8,192 sessions | length | more sessions | ...
@@ -17,7 +17,7 @@ use overlay::{DecodeError, PeerId};
 /// The most sessions in one piece, at 40 bytes each.
 const PIECE_SESSIONS: usize = 8_192;
 
-/// The fields outside the session rows: place, hash, configuration, place of the configuration, floor of the table,
+/// The fields outside the session rows: index, hash, configuration, index of the configuration, floor of the table,
 /// number of rows, and lineage.
 type Head = (u64, RunningHash, Config<PeerId>, u64, u64, u64, Lineage<PeerId>);
 
@@ -62,7 +62,7 @@ fn head(bytes: &[u8], history_id: Option<HistoryId<PeerId>>) -> Option<Head> {
     }
     let (index, hash, config, config_index, floor, count): OldHead = overlay::decode(bytes).ok()?;
     let history_id = history_id?;
-    // A founder's history (number 0) covers the log from its first place on.
+    // A founder's history (number 0) covers the log from its first index on.
     let from = if history_id.number == 0 { 1 } else { index };
     Some((index, hash, config, config_index, floor, count, Lineage::known_from(from, history_id)))
 }

@@ -5,10 +5,8 @@
 //!
 //! - A write goes through [`Store::submit`], which returns at once. An [`Event::Written`] later names the batch's
 //!   ticket.
-//! - A read such as [`Store::lines`] returns a future, which the thread that reads resolves.
+//! - A read, such as that of chat messages by [`Store::lines`], returns a future, which the thread that reads resolves.
 //! - A search has yet another thread, so that a slow one does not delay a peer that is catching up.
-//!
-//! In the names here, a *line* is a chat message, and an *entry* is any item of the log, including those.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
@@ -272,11 +270,11 @@ impl Store {
             .ask(|reader| records::read(&reader.connection).map_err(|error| HistoryError::Disk(error.to_string())))
     }
 
-    /// Returns the last lines before a place, within the limits of [`lines`](Self::lines).
+    /// Returns the last messages before an index, within the limits of [`lines`](Self::lines).
     ///
     /// # Errors
     ///
-    /// The lines cannot be read, or too many requests wait.
+    /// The messages cannot be read, or too many requests wait.
     pub fn lines_before(
         &self,
         before: Index,
@@ -338,11 +336,11 @@ impl Store {
         self.queue.displaced()
     }
 
-    /// Returns the next page of displaced lines: see [`history::DisplacedRead`].
+    /// Returns the next page of displaced messages: see [`history::DisplacedRead`].
     ///
     /// # Errors
     ///
-    /// The lines cannot be read, or too many requests wait.
+    /// The messages cannot be read, or too many requests wait.
     pub fn displaced_after(
         &self,
         after: Option<(u64, Session)>,
@@ -373,9 +371,9 @@ impl Store {
         self.queue.syncs()
     }
 
-    /// Returns the entries after a place, decided or not, up to the first gap. The limits are a number of entries and
+    /// Returns the entries after an index, decided or not, up to the first gap. The limits are a number of entries and
     /// their total [`Entry::weight`](history::Entry::weight). The first entry is returned whatever its weight. The
-    /// result is empty if the entry right after the place is missing.
+    /// result is empty if the entry right after the index is missing.
     ///
     /// The answer includes everything written before the call, and may lack later batches.
     ///
@@ -391,8 +389,8 @@ impl Store {
         self.reader.ask(move |reader| reader.entries_after(after, max_entries, max_bytes))
     }
 
-    /// Applies `pick` to the entries after a place, up to the place `until`, and returns at most `most` results. Also
-    /// returns the last place that it looked at.
+    /// Applies `pick` to the entries after an index, up to the index `until`, and returns at most `most` results. Also
+    /// returns the last index that it looked at.
     ///
     /// # Errors
     ///
@@ -426,12 +424,12 @@ impl Store {
         })
     }
 
-    /// Returns the lines from a place on, or else the last ones, confirmed or not. An answer has at most `limit` or
-    /// 10,000 lines, and about 8 MiB.
+    /// Returns the messages from an index on, or else the last ones, confirmed or not. An answer has at most `limit` or
+    /// 10,000 messages, and about 8 MiB.
     ///
     /// # Errors
     ///
-    /// The lines cannot be read, or too many requests wait.
+    /// The messages cannot be read, or too many requests wait.
     pub fn lines(
         &self,
         from: Option<Index>,
@@ -440,13 +438,13 @@ impl Store {
         self.reader.ask(move |reader| reader.lines(from, limit))
     }
 
-    /// Searches for confirmed lines before a place that contain all words of `text`. It passes the newest ones to
+    /// Searches for confirmed messages before an index that contain all words of `text`. It passes the newest ones to
     /// `then`, in their order: at most `limit` or 10,000, and about 8 MiB. The search includes everything written
     /// before the call. `then` runs on the thread that searches.
     ///
     /// # Errors
     ///
-    /// The text has no word or more than 32, the lines cannot be read, or too many requests wait.
+    /// The text has no word or more than 32, the messages cannot be read, or too many requests wait.
     pub fn search<T, F>(
         &self,
         text: String,

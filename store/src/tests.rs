@@ -49,23 +49,23 @@ fn peer() -> PeerId {
     PeerId::new(Uuid::from_u128(9))
 }
 
-/// Creates an entry with a line of chat. Its number is the place that it is meant for.
+/// Creates an entry with a chat message. Its number is the index that it is meant for.
 fn said(place: u64, text: &str) -> Arc<Entry<PeerId>> {
     said_with(message_id(place), Timestamp::from_millis(1_769_860_800_042 + place), text)
 }
 
-/// Creates an entry with a line as earlier versions wrote it: the body begins with the author.
+/// Creates an entry with a message as earlier versions wrote it: the body begins with the author.
 fn said_with(id: MessageId, sent_at: Timestamp, text: &str) -> Arc<Entry<PeerId>> {
     let body = overlay::encode(&(0_u32, peer(), "ann", sent_at, text)).unwrap().into();
     Arc::new(Entry::Record(LogRecord { id, lamport: 8, after: None, heads: Vec::new(), body, author: None }))
 }
 
-/// Creates an entry without a line.
+/// Creates an entry without a message.
 fn note(body: &[u8]) -> Arc<Entry<PeerId>> {
     Arc::new(Entry::Note { tag: 1, body: Bytes::copy_from_slice(body) })
 }
 
-/// Creates the change that appends lines, the first at the place `from`.
+/// Creates the change that appends messages, the first at the index `from`.
 fn append(from: u64, texts: &[&str]) -> Op<PeerId> {
     Op::Append { after: from - 1, entries: (from..).zip(texts).map(|(place, text)| said(place, text)).collect() }
 }
@@ -74,7 +74,7 @@ fn batch(ticket: u64, ops: Vec<Op<PeerId>>) -> Batch {
     Batch::from(Write { ticket, ops })
 }
 
-/// Creates a batch of decided lines.
+/// Creates a batch of decided messages.
 fn lines(ticket: u64, from: u64, texts: &[&str]) -> Batch {
     batch(ticket, vec![append(from, texts), Op::Decided(from - 1 + texts.len() as u64)])
 }
@@ -103,7 +103,7 @@ fn snapshot(index: u64) -> Box<Snapshot<PeerId>> {
     })
 }
 
-/// Creates the change by which the log begins anew after a place, and the entries up to `kept` become the archive.
+/// Creates the change by which the log begins anew after an index, and the entries up to `kept` become the archive.
 fn restart(place: u64, kept: u64) -> Op<PeerId> {
     Op::Restart { snapshot: snapshot(place), kept }
 }
@@ -135,7 +135,7 @@ fn wait_written(events: &Receiver<Event>, wanted: u64) {
     }
 }
 
-/// Returns all entries after a place.
+/// Returns all entries after an index.
 fn entries(store: &Store, mut after: u64) -> Vec<Arc<Entry<PeerId>>> {
     let mut all = Vec::new();
     loop {
@@ -148,7 +148,7 @@ fn entries(store: &Store, mut after: u64) -> Vec<Arc<Entry<PeerId>>> {
     }
 }
 
-/// Returns the newest confirmed lines that contain all the words.
+/// Returns the newest confirmed messages that contain all the words.
 fn search(store: &Store, text: &str, limit: usize) -> Result<Page, HistoryError> {
     wait(store.search(text.into(), u64::MAX, limit, |lines| lines))
 }

@@ -1,8 +1,8 @@
 //! Stores how far a group without fixed voters is on its way to level 4.
 //!
-//! The *level* is the version of the rules that a group follows. Level 4 allows erasing a retracted text, but shuts
-//! version 0.1.6 out. So such a group rises only once somebody needs that, and every member that it knows runs a later
-//! version. If Ben's laptop was last seen with 0.1.6, for example, the rise waits for him.
+//! Level 4 of the group's rules allows erasing a retracted text, but shuts version 0.1.6 out. So such a group rises
+//! only once somebody needs that, and every member that it knows runs a later version. If Ben's laptop was last seen
+//! with 0.1.6, for example, the rise waits for him.
 //!
 //! The level is not in the log, so that it needs no quorum. Each member therefore stores it here, together with whether
 //! a rise is wanted, and the versions with which the other members were last seen.

@@ -2,7 +2,7 @@
 //!
 //! A disk can go back in time and still look whole, for example when a virtual machine is reset to a snapshot. So
 //! voters tell each other how many commits they have synced, and each is a *witness* of the others. If Ben's member has
-//! once reported 900 commits for a run that its disk ends at 600, it is *in doubt*, and must recover before it votes
+//! once reported 900 commits for a run that its disk ends at 600, it is in doubt, and must recover before it votes
 //! again.
 //!
 //! One row holds both the counts that this member has seen and its own doubt, so that a restart forgets neither.

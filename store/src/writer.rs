@@ -6,7 +6,7 @@
 //! emits [`Event::WriteFailed`], and repeats the write with growing pauses. When somebody has made room, it emits
 //! [`Event::Recovered`] and goes on, and nothing is lost. Only damage or the closing of the store makes it give up.
 //!
-//! Between commits, it also makes the *checkpoints*, which copy SQLite's write-ahead log into the database, and removes
+//! Between commits, it also makes the checkpoints, which copy SQLite's write-ahead log into the database, and removes
 //! deleted text from the files.
 
 use std::fs::{self, File};

@@ -1,8 +1,8 @@
 //! Carries the chat's facts into a backup, and out of it.
 //!
-//! A *fact* is a change that members pass to each other outside the log, such as a retraction or a revoked hook. If a
-//! backup had only the log, a restore would show a retracted message again. So the facts are copied too. They are
-//! checked first, because a restored member would spread a damaged one to its whole group.
+//! Members gossip some changes outside the log, as facts such as a retraction or a revoked hook. If a backup had only
+//! the log, a restore would show a retracted message again. So the facts are copied too. They are checked first,
+//! because a restored member would spread a damaged one to its whole group.
 
 use std::fs;
 use std::path::Path;

@@ -1,13 +1,13 @@
 //! Copies the unconfirmed chat into a backup.
 //!
-//! Among laptops, weeks of chat can wait for a quorum in the *pool*, the table of unconfirmed writes. A backup of the
-//! log alone would lose all that. Other unconfirmed writes stay out, because a restore must not carry out a stale vote
-//! or command.
+//! Among laptops, weeks of chat can wait for a quorum in the pool of unconfirmed writes. A backup of the log alone
+//! would lose all that. Other unconfirmed writes stay out, because a restore must not carry out a stale vote or
+//! command.
 //!
-//! That can leave a hole. Each run of a sender (a *session*) numbers its writes, and a pool stops at a missing number.
-//! Suppose that 7 is a message, 8 a vote and 9 another message: without 8, message 9 would wait for ever. So 8 and 9
-//! are also saved in the table `displaced`, 8 without its content. The restored member offers them to the leader as it
-//! would after a merge, and the log skips 8.
+//! That can leave a hole. Each session of a sender numbers its writes, and a pool stops at a missing number. Suppose
+//! that 7 is a message, 8 a vote and 9 another message: without 8, message 9 would wait for ever. So 8 and 9 are also
+//! saved in the table `displaced`, 8 without its content. The restored member offers them to the leader as it would
+//! after a merge, and the log skips 8.
 
 use bytes::Bytes;
 use group::body::Body;

@@ -1,9 +1,9 @@
 //! Finds the rows that still have the text of a retracted message.
 //!
 //! One message can be in several places. It may be in the log, and still in `pool` from before it was confirmed. A
-//! change of leader may have moved it to `divergent_suffix`, or a merge to `displaced` and `former`. Its *annotation*,
-//! the entry that its sender wrote just before it, may hold the name of its file. And if a client sent it twice, there
-//! is a *repeat*, which readers never saw but the disk has.
+//! change of leader may have moved it to `aside`, or a merge to `displaced` and `former`. The annotation that its
+//! sender wrote just before it may hold the name of its file. And if a client sent it twice, there is a repeat, which
+//! readers never saw but the disk has.
 //!
 //! A [`Plan`] lists all these rows. Making one only reads, and does the slow hashing, so that the writer has little
 //! left to do.
@@ -37,7 +37,7 @@ pub(crate) struct Plan {
 /// A row with a message, or with its annotation.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Place {
-    /// A row of `entries` or `divergent_suffix`.
+    /// A row of `entries` or `aside`.
     Logged {
         id: MessageId,
         table: Table,

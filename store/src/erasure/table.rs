@@ -1,8 +1,8 @@
 //! Lets an erasure treat the two tables of the log's hash chain alike.
 //!
-//! `entries` is the log itself. `divergent_suffix` has entries that this member has accepted, and has then moved out of
-//! the way of decided ones, for the next leader to settle. They may return to the log, so a retracted text must be
-//! erased there too, and with the right hashes.
+//! `entries` is the log itself. `aside` has the divergent suffix: entries that this member has accepted, and has then
+//! moved out of the way of decided ones, for the next leader to settle. They may return to the log, so a retracted text
+//! must be erased there too, and with the right hashes.
 
 use history::{Entry, LogRecord};
 use rusqlite::{Connection, OptionalExtension as _};

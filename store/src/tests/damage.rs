@@ -7,7 +7,7 @@ use proptest::prelude::*;
 
 use super::*;
 
-/// Creates a closed store with entries, a snapshot and unconfirmed lines. Returns its id.
+/// Creates a closed store with entries, a snapshot and unconfirmed messages. Returns its id.
 pub(super) fn filled(directory: &Path) -> PeerId {
     let opened = Store::open(directory).unwrap();
     let text = "a line of some length ".repeat(20);

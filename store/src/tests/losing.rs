@@ -17,7 +17,7 @@ fn opened() -> (tempfile::TempDir, PathBuf, PathBuf, Opened) {
     (top, path, beside, opened)
 }
 
-/// Hands in one more line, which the store must not confirm. Returns the reason.
+/// Hands in one more message, which the store must not confirm. Returns the reason.
 fn trouble(opened: &Opened) -> String {
     opened.store.submit(lines(2, 2, &["after"])).unwrap();
     match next(&opened.events) {

@@ -18,7 +18,7 @@ struct Model {
     roster: Option<Bytes>,
 }
 
-/// One change of the log. The test adjusts its places to the log of that moment.
+/// One change of the log. The test adjusts its indexes to the log of that moment.
 #[derive(Clone, Debug)]
 enum Change {
     Promised(u64),
@@ -33,7 +33,7 @@ enum Change {
     Snapshot(u64),
     /// The distance to the snapshot, and the number of decided entries that its history lacks.
     Restart(u64, u64),
-    /// Removes the whole log. This is possible only if its first entry is at place 1.
+    /// Removes the whole log. This is possible only if its first entry is at index 1.
     Begin,
 }
 

@@ -9,7 +9,7 @@ use super::*;
 
 const DIRECTORY: &str = "STORE_TEST_DIRECTORY";
 
-/// The role of the second process: it writes line after line, and prints the number of answered ones.
+/// The role of the second process: it writes message after message, and prints the number of answered ones.
 #[test]
 #[ignore = "the other tests here run this as their second process"]
 fn other_process() {

@@ -1,4 +1,4 @@
-//! Tests of reads: ranges, last lines, and the tables as people see them.
+//! Tests of reads: ranges, last messages, and the tables as people see them.
 
 use group::body::{Body, Line};
 use history::Author;

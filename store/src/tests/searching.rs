@@ -1,4 +1,4 @@
-//! Tests of the search: the lines that it finds, and the input that a person may type.
+//! Tests of the search: the messages that it finds, and the input that a person may type.
 
 use super::*;
 

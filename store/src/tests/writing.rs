@@ -238,7 +238,7 @@ fn save_initial_config(opened: &Opened, next: Batch) {
     wait(saved).unwrap();
 }
 
-/// Opens the store of a group with fixed voters, with one decided line.
+/// Opens the store of a group with fixed voters, with one decided message.
 pub(super) fn configured(directory: &Path) -> Opened {
     let opened = Store::open(directory).unwrap();
     save_initial_config(&opened, lines(1, 1, &["a"]));
