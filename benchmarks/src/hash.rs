@@ -70,7 +70,7 @@ fn body(size: usize) -> Vec<u8> {
 
 #[cfg(test)]
 mod tests {
-    use history::{Author, Entry, MessageId, RunningHash, Say};
+    use history::{Author, Entry, LogRecord, MessageId, RunningHash};
 
     use super::*;
 
@@ -79,11 +79,11 @@ mod tests {
         let id: MessageId = "00000000-0000-0000-0000-000000000000:0".parse().unwrap();
         let author = Some(Author::new(id.session.uuid(), 0));
         for size in [64, 1024] {
-            let say = Say { id, lamport: 0, after: None, heads: Vec::new(), body: body(size).into(), author };
+            let say = LogRecord { id, lamport: 0, after: None, heads: Vec::new(), body: body(size).into(), author };
             let mut input = input(&say.body);
             advance(&mut input);
             advance(&mut input);
-            let entry = Entry::<u8>::Line(say);
+            let entry = Entry::<u8>::Record(say);
             let expected = RunningHash::default().then(&entry).then(&entry);
             assert_eq!(&input[..SHA256_OUTPUT_LEN], expected.bytes().as_slice());
         }

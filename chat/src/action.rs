@@ -2,18 +2,19 @@
 
 use std::collections::VecDeque;
 
+use group::Record;
+use group::record::encode;
+use group::tags::TAG_CHAT;
 use overlay::PeerId;
 use serde::Serialize;
 
 use crate::id::FileId;
-use crate::message::TAG_CHAT;
-use crate::record::{Record, encode};
 use crate::update::Update;
 
 /// Something for the driver to do.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Action {
-    /// Send these bytes to peers, in an envelope with [`TAG_CHAT`](crate::TAG_CHAT).
+    /// Send these bytes to peers, in an envelope with [`TAG_CHAT`](group::tags::TAG_CHAT).
     Send(Vec<PeerId>, Vec<u8>),
     /// Put this on the disk, if there is one.
     Store(Record),
@@ -21,7 +22,7 @@ pub enum Action {
     Notify(Update),
     /// Delete a file that no message brings: all that did are retracted, or its upload has failed.
     DeleteFile(FileId),
-    /// Send these bytes to peers, in an envelope with [`TAG_EXTENDED_FACTS`](crate::TAG_EXTENDED_FACTS).
+    /// Send these bytes to peers, in an envelope with [`TAG_EXTENDED_FACTS`](group::tags::TAG_EXTENDED_FACTS).
     SendExtended(Vec<PeerId>, Vec<u8>),
 }
 

@@ -4,6 +4,7 @@ mod accounts;
 mod commands;
 mod edits;
 mod erasure;
+pub(crate) mod feed;
 mod hooks;
 mod inspect;
 pub(crate) mod links;
@@ -12,32 +13,33 @@ mod names;
 mod sending;
 mod signing_in;
 mod unseen;
+pub(crate) mod uploads;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
-use group::{Event, LeftReason, Name, Now, Private, Timestamp};
+use group::tags::TAG_CHAT;
+use group::{Event, LeftReason, Name, Now, Private, Record, Timestamp};
 use history::{Earliest as _, MessageId};
 use overlay::{PeerId, decode};
 use tracing::{debug, warn};
 
 use self::erasure::Erasing;
 use crate::action::{Action, Actions};
-use crate::alerts::Alerts;
+use crate::alert::Alerts;
 use crate::annotation::Annotation;
-use crate::authors::Authors;
+use crate::chat::feed::{Feed, Verdict};
+use crate::chat::uploads::Uploads;
 use crate::fact::{ExtendedFact, Fact, Receipt};
+use crate::facts::message::Message;
 use crate::facts::{Change, Facts};
-use crate::feed::{Feed, Verdict};
 use crate::id::{FileId, Person};
-use crate::inbox::{Awaits, Inbox};
-use crate::mailbox::{Letter, Mailbox};
-use crate::message::{Message, TAG_CHAT};
-use crate::people::{Known, People, Role};
-use crate::record::Record;
-use crate::repeats::Repeats;
+use crate::names::authors::Authors;
+use crate::names::directory::{Known, People, Role};
+use crate::private::inbox::{Awaits, Inbox};
+use crate::private::mailbox::{Letter, Mailbox};
+use crate::private::repeats::Repeats;
 use crate::update::Update;
-use crate::uploads::Uploads;
 
 /// The longest URL of a page, in bytes.
 const MAX_URL_BYTES: usize = 2048;
@@ -157,7 +159,7 @@ impl Chat {
         }
     }
 
-    /// Handles the content of an envelope with [`TAG_EXTENDED_FACTS`](crate::TAG_EXTENDED_FACTS).
+    /// Handles the content of an envelope with [`TAG_EXTENDED_FACTS`](group::tags::TAG_EXTENDED_FACTS).
     pub fn handle_extended_message(&mut self, from: PeerId, content: &[u8], now: Instant) {
         self.with_facts(now, |facts, actions| facts.handle_extended_message(from, content, actions, now));
     }

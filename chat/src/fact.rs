@@ -1,25 +1,26 @@
 //! The facts that members pass on to each other. The order of the variants is part of the protocol.
 
-use group::{Name, Timestamp};
+use group::record::encode;
+use group::{Name, Record, Timestamp};
 use history::MessageId;
 use overlay::PeerId;
 use serde::{Deserialize, Serialize};
 
-use crate::accounts::Account;
+use crate::access::accounts::Account;
+use crate::access::hooks::{Binding, Hook};
+use crate::access::sign_ins::SignInFact;
 use crate::annotation::Key;
-use crate::edits::Version;
-use crate::hooks::{Binding, Hook};
 use crate::id::{FileId, HookId, Person, Token};
-use crate::record::{Record, encode};
-use crate::rooms::Room;
-use crate::sign_ins::SignInFact;
-use crate::topic::Topic;
+use crate::messages::edits::Version;
+use crate::messages::rooms::Room;
+use crate::messages::topic::Topic;
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub(crate) enum Fact {
     /// The author has retracted a message, and with it every repeat that has its key.
     Retracted(MessageId, Option<Key>),
-    /// Several messages have this key, and this one was confirmed first. [Revocations](crate::revocations) have this form too.
+    /// Several messages have this key, and this one was confirmed first. [Revocations](crate::facts::revocations) have
+    /// this form too.
     Repeated(Key, MessageId),
     /// A message brings a file, which can go once all such messages are retracted.
     Attached(FileId, MessageId, Option<Key>),
@@ -107,7 +108,7 @@ pub(crate) enum ExtendedFact {
     RestoredTo(Timestamp),
     /// A takeover began at this time. The lost voters may have been alone in knowing that an alert had ended.
     TakenOver(Timestamp),
-    /// The secret with this id came into use as this [generation](crate::secret_order).
+    /// The secret with this id came into use as this [generation](crate::facts::secret_order).
     SecretUsed([u8; 5], u64),
     /// A backup was restored at this time. Every earlier account and hook counts as restored, even if the backup lacks
     /// it, because the member that brings it back may have missed its removal.
@@ -119,7 +120,8 @@ pub(crate) enum ExtendedFact {
     /// A member has removed this identity of an account, and so whoever succeeds it. [`Self::AccountRemoved`] cannot say
     /// that, because a renewal publishes the same fact.
     RemovedForGood(Person),
-    /// This person is removed, which [retires](crate::retirements) the guest URLs. The number counts their removals.
+    /// This person is removed, which [retires](crate::access::retirements) the guest URLs. The number counts their
+    /// removals.
     LinksRetired(Person, u64),
     /// The guest URL with this hash was issued after the removals with this checksum.
     LinkIssuedAfter(Person, u64),
@@ -176,15 +178,13 @@ impl EncodedFact {
     }
 }
 
-impl Record {
-    /// Returns true for the deletion of a topic that has been replaced. Sign-ins are deleted too, but have no text.
-    pub fn erases_topic(&self) -> bool {
-        if self.value.is_some() || self.kind != Self::EXTENDED_FACT {
-            return false;
-        }
-        let fact = overlay::decode::<EncodedFact>(&self.key).ok().and_then(|fact| fact.read());
-        !matches!(fact, Some(ExtendedFact::SignIn(_)))
+/// Returns true for the deletion of a topic that has been replaced. Sign-ins are deleted too, but have no text.
+pub fn erases_topic(record: &Record) -> bool {
+    if record.value.is_some() || record.kind != Record::EXTENDED_FACT {
+        return false;
     }
+    let fact = overlay::decode::<EncodedFact>(&record.key).ok().and_then(|fact| fact.read());
+    !matches!(fact, Some(ExtendedFact::SignIn(_)))
 }
 
 impl Registration {

@@ -6,10 +6,9 @@ use history::{MessageId, Session};
 use overlay::PeerId;
 
 use crate::file::{Manifest, Request};
-use crate::label;
-use crate::remains;
+use crate::messages::remains;
 use crate::syntax::{Headline, RETRACTED, Reaction, Report, RoomName, erased};
-use crate::{AlertRequest, Annotation, Chat, FileId, Token};
+use crate::{AlertRequest, Annotation, Chat, FileId, Token, label};
 
 /// Reads the input as everything that a peer or a client can send.
 pub fn chat(input: &[u8], now: Instant) {

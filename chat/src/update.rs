@@ -14,9 +14,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::annotation::Annotation;
 use crate::id::Person;
-use crate::mailbox::Kept;
-use crate::rooms::Room;
-use crate::topic::Topic;
+use crate::messages::rooms::Room;
+use crate::messages::topic::Topic;
+use crate::private::mailbox::Kept;
 
 /// Something that happened: see `Events::updates`.
 #[derive(Clone, PartialEq, Eq, Debug)]

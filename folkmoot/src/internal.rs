@@ -4,7 +4,7 @@
 //! depends on exactly this version.
 
 pub use chat::MessageHandle;
-pub use member::RunDetails;
+pub use services::once::RunDetails;
 
 pub use crate::admission::{charset, input, private_file};
 pub use crate::clients::budget::Budget;

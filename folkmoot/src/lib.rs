@@ -184,6 +184,10 @@ pub use ::group::{
     Name, NameError, NameRefusal, Page, Private, Proposal, ProposalState, ProposeError, RemoveError, RemoveRefusal,
     Report, RequestError, SayError, ServeError, TakeoverError, Timestamp, UserRefusal, Via, VoteError, text,
 };
+pub use ::services::keyspace::{Refusal as LockRefusal, Usage as LockUsage};
+pub use ::services::locks::{LockError, LockOptions, LockStatus};
+pub use ::services::once::{ClaimError, MissedRun, RunList};
+pub use ::services::work::{MemberWork, WorkState, WorkStatus};
 pub use bytes::Bytes;
 pub use chat::file::Attachment;
 pub use chat::{
@@ -193,10 +197,7 @@ pub use chat::{
     TopicError, Transfer, Update, mention,
 };
 pub use history::{Index, MessageId, TakeoverRefusal};
-pub use keyspace::{Refusal as LockRefusal, Usage as LockUsage};
-pub use member::locks::{LockError, LockOptions, LockStatus};
-pub use member::work::{MemberWork, WorkState, WorkStatus};
-pub use member::{ClaimError, MissedRun, RunCounts, RunList};
+pub use member::RunCounts;
 pub use overlay::{Address, PeerId};
 pub use secure::{Secret, SecretId, Secrets};
 pub use store::{Aside, AuditReport, Keep, OpenError, Shortage, Syncs, Unusable, backup, file_id, lock};
@@ -216,11 +217,11 @@ pub mod fuzz {
     /// An accepted tag could break the line that shows it.
     pub fn services(bytes: &[u8]) {
         store::state::fuzz(bytes);
-        keyspace::fuzz(bytes);
-        member::work::fuzz(bytes);
+        ::services::keyspace::fuzz(bytes);
+        ::services::work::fuzz(bytes);
         member::reports::fuzz(bytes);
-        member::fuzz_miss(bytes);
-        member::fuzz_backfill(bytes);
+        ::services::once::fuzz_miss(bytes);
+        chat::backfill::fuzz(bytes);
         member::takeovers::fuzz(bytes);
         member::healing::fuzz(bytes);
         let mut tags = crate::Tags::default();

@@ -9,15 +9,15 @@
 use std::sync::Arc;
 
 use async_channel::Sender;
+use chat::call::CallId;
+use chat::personal::{Device, Report};
 use chat::{FileId, Person};
 use futures::channel::oneshot;
 use futures::task::AtomicWaker;
 use group::service::RunState;
 use history::{Ballot, MessageId};
-use member::CallId;
-use member::personal::{Device, Report};
-use member::work::Failure;
 use overlay::{PeerId, Unreachable};
+use services::work::Failure;
 
 /// Something that has happened outside the driver, and that the member must learn of.
 #[derive(Debug)]

@@ -3,12 +3,18 @@
 //! A layer has two kinds of envelope. Between members it uses the tags from [`FIRST_TAG`] on: its driver sends frames
 //! that begin with a [`header`], and the group hands over those that arrive. In the history it
 //! [annotates](crate::Group::say_annotated) a message with the entry just before it.
+//!
+//! A layer gets its [`LayerInput`]s from the member, and puts all that it wants done into an [`Outbox`].
 
+use std::collections::VecDeque;
+use std::fmt::Debug;
 use std::ops::Range;
 
 use bytes::Bytes;
 use history::{MessageId, Session};
 use overlay::PeerId;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 /// The first byte of a frame that holds an [`Envelope`].
 pub(crate) const ENVELOPE: u8 = 2;
@@ -43,6 +49,77 @@ pub enum LayerInput {
     Annotation(MessageId, u16, Bytes),
     /// No event will show these messages of a session, even if the log confirms them later.
     Skipped(Session, Range<u64>),
+}
+
+/// The number that the driver has given to a caller's request, and with which the answer comes back.
+pub type RequestNumber = u64;
+
+/// An envelope that a layer wants sent to other members.
+#[derive(Clone, Debug)]
+pub struct OutgoingEnvelope {
+    /// Its receivers.
+    pub to: Vec<PeerId>,
+    /// One of the [tags](crate::tags).
+    pub tag: u16,
+    /// Its content.
+    pub content: Vec<u8>,
+}
+
+/// The queue into which a layer puts its outputs of the type `T`.
+///
+/// Each layer has its own type of output, and knows no other layer's. Yet the order of outputs matters across layers,
+/// so all must share the member's one queue. This trait lends them that queue, and converts each output as it goes in.
+pub trait Outbox<T>: Debug {
+    /// Appends an output.
+    fn push_back(&mut self, output: T);
+
+    /// Returns the number of waiting outputs, including those of other layers.
+    fn len(&self) -> usize;
+
+    /// Returns true if no output waits.
+    fn is_empty(&self) -> bool {
+        self.len() == 0
+    }
+}
+
+impl<T, U: From<T> + Debug> Outbox<T> for VecDeque<U> {
+    fn push_back(&mut self, output: T) {
+        VecDeque::push_back(self, output.into());
+    }
+
+    fn len(&self) -> usize {
+        VecDeque::len(self)
+    }
+}
+
+impl<T> dyn Outbox<T> {
+    /// Appends outputs in their order.
+    pub fn extend(&mut self, outputs: impl IntoIterator<Item = T>) {
+        for output in outputs {
+            self.push_back(output);
+        }
+    }
+}
+
+/// Sends a message in an envelope with this tag, unless it has no receivers.
+pub fn send<T: From<OutgoingEnvelope>>(
+    to: Vec<PeerId>,
+    tag: u16,
+    message: &impl Serialize,
+    outbox: &mut dyn Outbox<T>,
+) {
+    if !to.is_empty() {
+        let content = overlay::encode(message).expect("its texts are short");
+        outbox.push_back(OutgoingEnvelope { to, tag, content }.into());
+    }
+}
+
+/// Returns the sender and the message, if the input is a valid envelope with this tag.
+pub fn read<T: DeserializeOwned>(input: &LayerInput, wanted: u16) -> Option<(PeerId, T)> {
+    match input {
+        LayerInput::Envelope(from, tag, content) if *tag == wanted => Some((*from, overlay::decode(content).ok()?)),
+        _ => None,
+    }
 }
 
 /// Returns the first bytes of a frame that holds an envelope between members.

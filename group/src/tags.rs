@@ -3,6 +3,8 @@
 //! A number is never reused, and the content of a released tag never changes. The content of a *request* begins with a
 //! `u64` that numbers it.
 
+use overlay::Class;
+
 /// The chat's gossip of facts.
 pub const TAG_CHAT: u16 = 256;
 
@@ -59,3 +61,9 @@ pub const TAG_HEALED: u16 = 273;
 
 /// A request for the old messages that the sender's disk lacks.
 pub const TAG_BACKFILL: u16 = 276;
+
+/// Returns the class in which a driver sends the envelopes of a tag. Behind a backlog, a renewal would come too late,
+/// and an old candidacy would misreport where the work runs.
+pub fn envelope_class(tag: u16) -> Class {
+    if matches!(tag, TAG_RENEWAL | TAG_WORK) { Class::Urgent } else { Class::Bulk }
+}

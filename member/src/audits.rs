@@ -5,9 +5,10 @@
 use std::time::{Duration, Instant};
 
 use chat::FileId;
+use chat::output::FileAction;
+use services::state::Snapshot;
 
-use crate::output::{AppAction, FileAction, Output};
-use crate::task::Snapshot;
+use crate::output::{AppAction, Output};
 
 /// The average pace. It covers the default quota of files in under six hours, unless they are small.
 const BYTES_PER_SECOND: u64 = 128 * 1024;

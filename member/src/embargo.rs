@@ -6,10 +6,10 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use group::Group;
-use group::layer::LayerInput;
+use group::layer::{LayerInput, OutgoingEnvelope};
+use group::tags::{TAG_CLOCK, TAG_RENEWAL, TAG_WORK};
 use overlay::PeerId;
 
-use crate::envelope::{TAG_CLOCK, TAG_RENEWAL, TAG_WORK};
 use crate::output::{NetAction, Output};
 
 /// The most messages that wait for one peer. Further ones are lost, as in a link's full queue, and are repaired alike.
@@ -32,10 +32,10 @@ impl Embargo {
                 self.split(to, group, |to| Output::Net(NetAction::Send(to, message.clone())))
             }
             // Any other tag counts as content, so that a new layer is safe by default.
-            Output::Net(NetAction::SendEnvelope { to, tag, content })
+            Output::Net(NetAction::SendEnvelope(OutgoingEnvelope { to, tag, content }))
                 if !matches!(tag, TAG_WORK | TAG_CLOCK | TAG_RENEWAL) =>
             {
-                self.split(to, group, |to| Output::envelope(to, tag, content.clone()))
+                self.split(to, group, |to| OutgoingEnvelope { to, tag, content: content.clone() }.into())
             }
             // The driver answers requests for files and snapshots by itself, so the request has to wait instead.
             Output::Net(NetAction::TakeEnvelope { from, .. }) => self.split(vec![from], group, |_| output.clone()),

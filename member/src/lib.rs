@@ -32,74 +32,22 @@
 //! - **Between members:** `envelope` sends and reads the parts' tagged messages, and `rpc` pairs requests with their
 //!   answers. `catch_up` proves that a member has all that was confirmed.
 
-mod alerts;
 mod audits;
-mod authors;
-mod backfill;
-mod barrier;
-pub mod board;
-mod call;
-mod catch_up;
-mod chat_layer;
-mod check;
-mod claims;
-mod durability;
-mod edits;
 mod embargo;
-mod envelope;
-mod erasure;
-mod file_description;
-mod files;
-mod fixed_voters;
-mod group_commit;
-mod guards;
 pub mod healing;
-mod holdback;
-mod identity;
 mod incidents;
 mod inquiries;
-pub mod locks;
 mod lost;
-mod machine;
 mod member;
 mod operations;
 mod output;
-mod own_mail;
-mod people;
-pub mod personal;
 mod presence;
-mod removals;
 pub mod reports;
-mod response;
 mod retention;
-mod rpc;
 mod setup;
-pub mod state;
 pub mod takeovers;
-mod task;
-#[cfg(test)]
-mod testing;
-mod verdict;
-mod whereabouts;
-pub mod work;
 
-pub use crate::backfill::fuzz as fuzz_backfill;
-pub use crate::barrier::{Barrier, Flush};
-pub use crate::call::{Call, CallId};
-pub use crate::call::{OwnCall, OwnerRecord, PageDetails, PagingSetup};
-pub use crate::chat_layer::Reading;
-pub use crate::claims::confirm_timeout;
-pub use crate::claims::fuzz_miss;
-pub use crate::envelope::{TAG_CLOCK, TAG_DEVICES, TAG_PAGING, TAG_RENEWAL, TAG_WORK, envelope_class};
-pub use crate::files::{ExtraCopy, FileDescription};
-pub use crate::holdback::{FACTS_TIMEOUT, FILL_TIMEOUT};
-pub use crate::identity::Removable;
 pub use crate::incidents::RunCounts;
 pub use crate::member::Member;
-pub use crate::output::{
-    Answer, AppAction, DiskAction, FileAction, Membership, NetAction, Observation, Output, RequestNumber,
-};
-pub use crate::retention::Limit;
+pub use crate::output::{Answer, AppAction, DiskAction, Membership, NetAction, Observation, Output, PresenceAction};
 pub use crate::setup::Setup;
-pub use crate::verdict::{ClaimError, MissedRun, RunDetails, RunList, Verdict};
-pub use crate::whereabouts::Whereabouts;

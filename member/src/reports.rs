@@ -1,80 +1,17 @@
-//! What a member finds out for its callers about its own disk, and about the other hosts.
+//! What a member finds out for its callers about its own host, and about the others.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use chat::{DiskError, FileId};
+use chat::call::PagerOptions;
 use group::{Name, Timestamp};
 use serde::{Deserialize, Serialize};
-use thiserror::Error;
 
 /// The most findings that one host reports. They are the most serious ones.
 const MAX_FINDINGS: usize = 32;
 
 /// The most characters of each text in an answer.
 const MAX_CHARS: usize = 500;
-
-/// The outcome of a change (`Changes::settle`).
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Settlement {
-    /// Whether it survives a restart.
-    pub storage: Storage,
-    /// The members that are not known to have it.
-    pub unreached: Vec<Name>,
-}
-
-/// Where a change is kept.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Storage {
-    /// A disk has it.
-    Disk,
-    /// This member has no disk, and the change has reached no member with one.
-    Memory,
-    /// A disk should have it, but none is known to.
-    Failed,
-}
-
-/// The reasons why a message that has been sent would not survive the death of its member.
-///
-/// The members that have the message go on trying to store and confirm it, so sending it again would double it.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Error)]
-pub enum NotStored {
-    /// There are disks in reach, but none takes writes.
-    #[error("{}", DiskError::UnstoredPost)]
-    DisksFailed,
-    /// The member has no disk, no quorum and no peer.
-    #[error(
-        "the message is shown, but not stored, because this member has no data directory and reaches no other member: \
-         keep it running until one returns, and do not send the message again"
-    )]
-    Alone,
-    /// Neither a disk nor a peer has answered in time.
-    #[error(
-        "the message is shown, but not stored yet, because no disk or other member has taken it in time: see `folkmoot \
-         doctor`, and do not send the message again"
-    )]
-    Late,
-}
-
-/// A shared file that the driver lacks, although it has neither expired nor been damaged here.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Lack {
-    /// The file.
-    pub file: FileId,
-    /// True if the driver was asked for a copy, and had no room.
-    pub was_refused: bool,
-}
-
-/// The shared files that a member lacks, as far as that matters. Each is counted once at most.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct FileCount {
-    /// Those that need a copy here, because they are not known to have enough.
-    pub missing: usize,
-    /// Those that have too few copies, but do not fit this member's small quota.
-    pub refused: usize,
-    /// Those that would be lost with the spares, or with their only holder.
-    pub at_risk: usize,
-}
 
 /// What a member knows about its own host. The order of the fields is part of the protocol.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
@@ -91,15 +28,6 @@ pub struct HostReport {
     pub is_keeper: bool,
     /// Present if it pages accounts.
     pub pager: Option<PagerOptions>,
-}
-
-/// The options on which all pagers should agree. The order of the fields is part of the protocol.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-pub struct PagerOptions {
-    /// The value of `--notify-repeat`.
-    pub repeat: Option<Duration>,
-    /// The value of `--notify-fallback`.
-    pub fallback: Option<Name>,
 }
 
 /// A finding as text, so that a member can show kinds that it does not know. Nothing in it is escaped.
@@ -136,17 +64,6 @@ pub struct PassedOver {
     pub reason: String,
     /// When that reason ends, if time alone ends it.
     pub until: Option<Timestamp>,
-}
-
-impl Settlement {
-    /// Returns the members that the change has not reached.
-    ///
-    /// # Errors
-    ///
-    /// A disk should have stored it, and none has.
-    pub fn stored(self) -> Result<Vec<Name>, DiskError> {
-        if self.storage == Storage::Failed { Err(DiskError::Unstored) } else { Ok(self.unreached) }
-    }
 }
 
 impl HostReport {

@@ -2,10 +2,10 @@
 
 use std::time::{Duration, Instant};
 
+use chat::backfill::Limit;
 use group::{Group, Now};
+use services::state::Replica;
 use tracing::warn;
-
-use crate::state::Replica;
 
 /// The pause between two measurements of the log.
 const MEASURE_INTERVAL: Duration = Duration::from_millis(250);
@@ -15,15 +15,6 @@ const SNAPSHOTS: u32 = 8;
 
 /// The most bytes of state that are saved for each byte of the log, just to make that smaller.
 const MAX_AMPLIFICATION: u64 = 2;
-
-/// How much of the log a member keeps.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Limit {
-    /// The latest entries, up to this many bytes.
-    Bytes(u64),
-    /// The entries up to this age.
-    Age(Duration),
-}
 
 #[derive(Clone, Debug)]
 pub(crate) struct Retention {

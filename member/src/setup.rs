@@ -1,16 +1,14 @@
 //! The settings and the stored data with which a member starts.
 
-use chat::{FileLimits, Record, StoredAuthor};
+use chat::StoredAuthor;
+use chat::backfill::Limit;
 use group::Recovered;
 use group::service::{Machine, Service};
 use history::Gaps;
+use services::state::{Image, Snapshot};
+use services::work::WorkSetup;
 
-use crate::call::PagingSetup;
-use crate::chat_layer::Reading;
 use crate::presence::PresenceFile;
-use crate::retention::Limit;
-use crate::task::{Image, Snapshot};
-use crate::work::WorkSetup;
 
 /// What a member starts from, beside the group's [`Settings`](group::Settings).
 #[derive(Clone, Debug, Default)]
@@ -19,8 +17,8 @@ pub struct Setup {
     pub service: Service,
     /// The rest of what the disk kept, if there is a disk.
     pub recovered: Option<Recovered>,
-    /// The chat's stored records, in the order in which they were stored.
-    pub records: Vec<Record>,
+    /// The chat's settings, and the stored records.
+    pub chat: chat::Setup,
     /// The latest stored message of each author.
     pub authors: Vec<StoredAuthor>,
     /// The index after which the disk has all entries.
@@ -35,37 +33,17 @@ pub struct Setup {
     pub keep: Option<Limit>,
     /// The member's job and checks.
     pub work: WorkSetup,
-    /// The limits on guests' files.
-    pub files: FileLimits,
-    /// True if the driver holds files, and the member should replace their lost copies.
-    pub repairs_files: bool,
-    /// True if the member should also copy every recent small file, unless its group has fixed voters.
-    pub takes_extra_copies: bool,
-    /// True if the driver is meant to hold no files, so that it lacks none.
-    pub refuses_files: bool,
     /// True if the driver checks its files and saved state for rot when the member asks.
     pub audits: bool,
-    /// How private messages reach the member's reader.
-    pub reading: Reading,
     /// True if no person sits at the member.
     pub is_headless: bool,
     /// True if the member posts failed runs and stalled work to the chat.
     pub announces: bool,
-    /// True if guests get their private messages from their [records](crate::personal), and not as the group's outputs.
-    pub serves_devices: bool,
-    /// True if the driver can [page](crate::AppAction::Page) accounts.
-    pub is_pager: bool,
-    /// Whom else it pages, and how often.
-    pub paging: PagingSetup,
     /// The presence file that the driver has written and locked, if it keeps one.
     pub presence: Option<PresenceFile>,
 }
 
 impl Setup {
-    pub(crate) fn pages(&self) -> bool {
-        self.is_pager || self.paging.owner.is_some()
-    }
-
     pub(crate) fn machine(&self) -> Option<Machine> {
         self.snapshot.map(|_| if self.keyspace.is_some() { Machine::Keyspace } else { Machine::Program })
     }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use member::work::WorkSetup;
+use services::work::WorkSetup;
 
 /// The work and the checks of a host with fixed voters.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

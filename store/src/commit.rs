@@ -10,9 +10,8 @@
 
 use std::time::Duration;
 
-use chat::Record;
-use group::Name;
 use group::service::{InitialConfig, Level, Origin, UpgradeRecord, WitnessRecord};
+use group::{Name, Record};
 use history::{Gaps, Op};
 use overlay::{Incarnation, PeerId};
 use rusqlite::{Connection, ErrorCode, Result, Transaction, TransactionBehavior, params};
@@ -22,8 +21,9 @@ use super::columns::{self, Log};
 use super::displaced::Ledger;
 use super::erasure::{self, Plan};
 use super::retention::{self, Expired};
-use super::unsigned;
-use super::{archive, initial_config, lineage, names, observers, origin, records, schema, upgrade, vacuum, witness};
+use super::{
+    archive, initial_config, lineage, names, observers, origin, records, schema, unsigned, upgrade, vacuum, witness,
+};
 
 /// The most peers in the address book. The one that has been absent longest goes first.
 const MAX_REMEMBERED: u32 = 256;
@@ -233,8 +233,7 @@ impl Database {
 
     /// Returns true if the next commit erases text, so that a scrub and a [sweep](crate::slack) must follow.
     pub(super) fn needs_sweep(&self) -> bool {
-        self.records.iter().any(Record::erases_topic)
-            || self.chores.iter().any(|chore| matches!(chore, Chore::Erase(_)))
+        self.records.iter().any(chat::erases_topic) || self.chores.iter().any(|chore| matches!(chore, Chore::Erase(_)))
     }
 
     /// Returns true if a [scrub](Self::scrub) must follow the next commit. One also follows the start of a run with a

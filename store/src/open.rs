@@ -18,9 +18,8 @@ use std::io::{self, Read as _};
 use std::path::Path;
 
 use bytes::Bytes;
-use chat::Record;
-use group::Recovered;
 use group::service::{InitialConfig, Level, WitnessRecord};
+use group::{Record, Recovered};
 use history::{Durable, Entries, Gaps, LogRecord, Write, hand_over};
 use overlay::{Address, Incarnation, PeerId};
 use rusqlite::config::DbConfig;
@@ -35,11 +34,9 @@ use super::error::{Aside, NeverUsed, Unusable};
 use super::files::Files;
 use super::high_water::{HighWater, HighWaterFile};
 use super::log_bounds::LogBounds;
-use super::quarantine;
-use super::schema;
 use super::{
-    archive, backup, identity, inherited, initial_config, lineage, names, observers, origin, records, salvage, upgrade,
-    vacuum, witness,
+    archive, backup, identity, inherited, initial_config, lineage, names, observers, origin, quarantine, records,
+    salvage, schema, upgrade, vacuum, witness,
 };
 use crate::lock::{DirectoryLock, LockError};
 use crate::platform::{create_private_directory, sync_directory};

@@ -14,10 +14,9 @@ use std::collections::VecDeque;
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use chat::Record;
 use futures::channel::oneshot;
 use group::fitness::DiskSample;
-use group::{Displaced, Name};
+use group::{Displaced, Name, Record};
 use overlay::PeerId;
 
 use super::batch::{Batch, Refusal};

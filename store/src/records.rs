@@ -7,7 +7,7 @@
 //! A fact is its row's key, of which the table's unique index holds a second copy, and SQLite can compare the two.
 //! Values have checksums in a table of their own, which earlier versions can ignore.
 
-use chat::Record;
+use group::Record;
 use rusqlite::{Connection, Result, params};
 
 use super::columns::{self, Sum, Unread};

@@ -9,7 +9,7 @@
 
 use std::fs;
 
-use chat::Record;
+use group::Record;
 use history::Entry;
 use rusqlite::{Connection, OptionalExtension as _};
 use secure::hex;

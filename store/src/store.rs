@@ -17,18 +17,17 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
 use async_channel::Receiver;
-use chat::{Annotation, ArchivePage, Record};
+use chat::{Annotation, ArchivePage};
 use futures::FutureExt as _;
 use group::fitness::DiskSample;
 use group::service::{InitialConfig, Level};
-use group::{Displaced, HistoryError, Line, Name, Page, Pattern, Recovered};
+use group::{Displaced, HistoryError, Line, Name, Page, Pattern, Record, Recovered};
 use history::{Entries, Entry, Gaps, Index, LogRecord, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MessageId, Session};
 use overlay::PeerId;
 
 use super::audit::{AuditReport, Audits, Subject};
 use super::batch::Batch;
 use super::damage::{Damage, Findings};
-use super::displaced;
 use super::erasure::Hashes;
 use super::error::{OpenError, Unusable};
 use super::event::Event;
@@ -44,7 +43,7 @@ use super::syncs::Syncs;
 use super::upkeep::Upkeep;
 use super::worker::Worker;
 use super::writer::Writer;
-use super::{archive, records, schema, stranded};
+use super::{archive, displaced, records, schema, stranded};
 
 /// The most events that may wait for the application. Beyond that, the writer waits. The application takes them in each
 /// turn of its loop.

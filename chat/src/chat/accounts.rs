@@ -6,14 +6,14 @@ use group::{Name, Now};
 use overlay::PeerId;
 
 use super::Chat;
-use crate::accounts::{Account, AccountError, MAX_ACCOUNTS};
+use crate::access::accounts::{Account, AccountError, MAX_ACCOUNTS};
+use crate::access::hooks::Hook;
 use crate::fact::{ExtendedFact, Receipt, Registration};
 use crate::guests::nowhere;
-use crate::hooks::Hook;
 use crate::id::{Person, Token};
-use crate::mailbox::KeepError;
 use crate::mention::EVERYONE;
-use crate::people::{Known, Role};
+use crate::names::directory::{Known, Role};
+use crate::private::mailbox::KeepError;
 
 impl Chat {
     /// Makes a random token that of a new account, which lasts as long as the guest URL with the token `link`.

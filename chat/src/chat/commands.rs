@@ -2,21 +2,22 @@
 
 use std::time::Instant;
 
+use group::tags::TAG_CHAT;
 use group::{Name, Now};
 use history::MessageId;
 use overlay::PeerId;
 
 use super::Chat;
 use crate::annotation::Annotation;
+use crate::chat::uploads::FileLimits;
 use crate::fact::{Access, ExtendedFact, Fact, Receipt, Registration, Sent};
+use crate::facts::message::Message;
 use crate::guests::SecretTag;
 use crate::id::{FileId, MessageKey, Person, Token};
 use crate::limits::Full;
-use crate::message::{Message, TAG_CHAT};
-use crate::people::Role;
-use crate::rooms::{Room, RoomChange, RoomError};
-use crate::topic::{Topic, TopicError};
-use crate::uploads::FileLimits;
+use crate::messages::rooms::{Room, RoomChange, RoomError};
+use crate::messages::topic::{Topic, TopicError};
+use crate::names::directory::Role;
 
 impl Chat {
     /// Returns true once after somebody has retracted, edited or signed out anything through this member. Those take

@@ -7,9 +7,9 @@ use history::MessageId;
 
 use super::Chat;
 use crate::annotation::Annotation;
-use crate::edits::EditError;
 use crate::fact::{ExtendedFact, Fact, Receipt};
 use crate::id::Person;
+use crate::messages::edits::EditError;
 use crate::syntax::Reaction;
 
 impl Chat {

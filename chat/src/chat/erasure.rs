@@ -10,8 +10,8 @@ use group::Message;
 
 use super::Chat;
 use crate::annotation::{Annotation, Keyed};
-use crate::erasure::Eraser;
-use crate::retractions::Messages;
+use crate::messages::erasure::Eraser;
+use crate::messages::retractions::Messages;
 use crate::update::Update;
 
 /// The state of a chat that erases.

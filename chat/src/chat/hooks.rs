@@ -2,20 +2,18 @@
 
 use std::time::Instant;
 
-use group::{Name, Now, Timestamp};
+use group::{Name, Now, Record, Timestamp};
 use history::MessageId;
 use overlay::PeerId;
 
 use super::Chat;
-use crate::alerts::{Alert, AlertError, series_of};
+use crate::access::hooks::{Hook, HookError};
+use crate::alert::{Alert, AlertError, series_of};
 use crate::annotation::Annotation;
 use crate::fact::{EncodedFact, ExtendedFact, Receipt};
-use crate::hooks::{Hook, HookError};
 use crate::id::{HookId, Person};
 use crate::label;
-use crate::record::Record;
-use crate::syntax::Report;
-use crate::syntax::RoomName;
+use crate::syntax::{Report, RoomName};
 
 impl Chat {
     /// Creates a hook in the name of this member. Its id is the [hash](crate::Token::hook) of a random token.

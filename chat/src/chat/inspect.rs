@@ -15,10 +15,10 @@ use crate::fact::Receipt;
 use crate::guests::Guests;
 use crate::id::{FileId, Person};
 use crate::limits::{Capacity, MAX_GUESTS, ratio};
-use crate::mailbox::Kept;
-use crate::people::{Known, Role};
-use crate::rooms::RoomList;
-use crate::topic::Topic;
+use crate::messages::rooms::RoomList;
+use crate::messages::topic::Topic;
+use crate::names::directory::{Known, Role};
+use crate::private::mailbox::Kept;
 
 /// How long an absent member is still named as one that a revocation has not reached.
 const MISSED_FOR: Duration = Duration::from_secs(7 * 24 * 3600);

@@ -20,15 +20,14 @@
 
 use std::time::Instant;
 
-use group::{Name, Timestamp};
+use group::{Name, Record, Timestamp};
 
 use super::Chat;
-use crate::accounts::{Account, AccountError, MAX_ACCOUNTS};
+use crate::access::accounts::{Account, AccountError, MAX_ACCOUNTS};
 use crate::fact::{Access, EncodedFact, ExtendedFact, Receipt, Registration};
 use crate::guests::nowhere;
 use crate::id::Token;
 use crate::limits::{Full, MAX_GUESTS};
-use crate::record::Record;
 
 /// What a confirmation adds to a registration's version. The highest version wins, and a guest's move to another member
 /// adds only one. So moves at a member that has not heard of the confirmation cannot bring the old registration back.

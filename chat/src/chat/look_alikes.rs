@@ -10,7 +10,7 @@ use unicode_security::skeleton;
 
 use super::Chat;
 use crate::id::Person;
-use crate::people::Role;
+use crate::names::directory::Role;
 
 impl Chat {
     /// Returns a different name that looks like this one, if it belongs to an account, to a member with a data directory, or

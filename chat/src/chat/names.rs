@@ -17,9 +17,9 @@ use group::{Message, Name, Timestamp};
 use overlay::PeerId;
 
 use super::Chat;
-use crate::ambiguity::{AmbiguousName, Candidate};
 use crate::id::Person;
-use crate::people::{Known, Role};
+use crate::names::ambiguity::{AmbiguousName, Candidate};
+use crate::names::directory::{Known, Role};
 
 /// How likely a name is to mean one of the people who have had it. The fields are compared in order, and greater is likelier.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]

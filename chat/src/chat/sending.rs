@@ -25,10 +25,10 @@ use overlay::PeerId;
 use super::Chat;
 use crate::guests::Guests;
 use crate::id::{MessageKey, Person};
-use crate::mailbox::{Attempt, KeepError, Kept, KeptState, Letter};
-use crate::people::{Known, People, Role};
-use crate::repeats::{Fingerprint, FirstSending, Progress};
-use crate::retention::{LIFETIME, UNREAD_LIFETIME};
+use crate::names::directory::{Known, People, Role};
+use crate::private::mailbox::{Attempt, KeepError, Kept, KeptState, Letter};
+use crate::private::repeats::{Fingerprint, FirstSending, Progress};
+use crate::private::retention::{LIFETIME, UNREAD_LIFETIME};
 use crate::update::Update;
 
 impl Chat {

@@ -1,11 +1,12 @@
-//! The commands with which a person signs a browser in and out. [`sign_ins`](crate::sign_ins) explains the facts.
+//! The commands with which a person signs a browser in and out. [`sign_ins`](crate::access::sign_ins) explains the
+//! facts.
 
 use group::Now;
 
 use super::Chat;
+use crate::access::sign_ins::{BrowserKind, Grant, Holder, SignInFact, Sweep};
 use crate::fact::{ExtendedFact, Receipt};
 use crate::id::{Person, Token};
-use crate::sign_ins::{BrowserKind, Grant, Holder, SignInFact, Sweep};
 
 impl Chat {
     /// Makes the random token `fresh` that of a browser, for the bearer of a link. Returns `None` if that is refused.

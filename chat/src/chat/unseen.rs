@@ -12,7 +12,7 @@ use history::MessageId;
 use overlay::PeerId;
 
 use super::Chat;
-use crate::inbox::{Awaits, Inbox, Seen};
+use crate::private::inbox::{Awaits, Inbox, Seen};
 
 impl Chat {
     /// Keeps a private message to this member until it is [seen](Self::mark_seen). `sender` is the member from which it

@@ -4,9 +4,9 @@
 
 use tracing::info;
 
+use crate::access::hooks::Hooks;
 use crate::fact::{Access, ExtendedFact};
 use crate::guests::Guests;
-use crate::hooks::Hooks;
 use crate::id::{HookId, Person};
 
 pub(super) fn log_access(generation: u64, access: &Access, guests: &Guests) {

@@ -5,10 +5,10 @@
 use std::sync::Arc;
 
 use super::{Change, Facts};
+use crate::access::sign_ins::{SignInFact, SignIns};
 use crate::action::Actions;
 use crate::fact::{EncodedFact, ExtendedFact};
-use crate::rooms::Room;
-use crate::sign_ins::{SignInFact, SignIns};
+use crate::messages::rooms::Room;
 
 impl Facts {
     /// Drops what no longer counts, now and from now on.

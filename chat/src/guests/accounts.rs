@@ -23,7 +23,7 @@ use group::Name;
 use overlay::PeerId;
 
 use super::{Guest, Guests, nowhere};
-use crate::accounts::Account;
+use crate::access::accounts::Account;
 use crate::id::Person;
 
 /// How good an account's claim to its name is, from the best to the worst. A restored account comes last, because its

@@ -28,10 +28,10 @@ use std::sync::Arc;
 use group::Name;
 use overlay::PeerId;
 
-use crate::accounts::Accounts;
+use crate::access::accounts::Accounts;
+use crate::access::sign_ins::SignIns;
 use crate::fact::{Access, Fact, Registration};
 use crate::id::{Person, Token};
-use crate::sign_ins::SignIns;
 
 /// The id of one of the group's *secrets*, the keys that members share. A member accepts several while the group
 /// changes from one to the next.

@@ -1,11 +1,11 @@
 //! Says whose token a caller has shown.
 //!
 //! A person has one first link, from whose hash their [`Person`] comes. Their browsers' tokens and their later links
-//! are [grants](crate::sign_ins). All of them work only while the person may sign in at all.
+//! are [grants](crate::access::sign_ins). All of them work only while the person may sign in at all.
 
 use super::{EndedLink, Guests};
+use crate::access::sign_ins::{BrowserKind, Holder, SignInFact};
 use crate::id::{Person, Token};
-use crate::sign_ins::{BrowserKind, Holder, SignInFact};
 
 impl Guests {
     /// Returns the person whom a token belongs to, unless a sign-out has ended it. They may have lapsed or been removed.

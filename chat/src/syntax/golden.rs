@@ -8,7 +8,7 @@
 use std::fmt::Write as _;
 
 use super::{Headline, Identity, Report};
-use crate::alerts::series_of;
+use crate::alert::series_of;
 use crate::mention::Audience;
 use crate::{Annotation, MessageKey, Person};
 

@@ -21,7 +21,7 @@ use super::layout;
 use super::mark::{AlertState, Line};
 use super::outline::{Outline, ParsedAlert, words_of};
 use super::shorten::shorten;
-use crate::alerts::series_of;
+use crate::alert::series_of;
 use crate::annotation::Annotation;
 use crate::id::AlertId;
 

@@ -26,7 +26,7 @@ use super::identity::{Identity, Source};
 use super::mark::{AlertState, Line};
 use super::outline::Outline;
 use super::shorten::shorten;
-use crate::alerts::series_of;
+use crate::alert::series_of;
 use crate::annotation::Annotation;
 use crate::id::Person;
 use crate::label;

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use chat::{Action, Alert, AlertError, HookError, Record, Token, TopicError};
+use chat::{Action, Alert, AlertError, HookError, Token, TopicError};
+use group::Record;
 
 use super::{Stored, after, message, peer};
 

@@ -15,8 +15,8 @@ mod waiting;
 
 use std::time::Duration;
 
-use chat::{Action, Chat, Record, Token};
-use group::{Now, Timestamp};
+use chat::{Action, Chat, Token};
+use group::{Now, Record, Timestamp};
 use history::MessageId;
 use overlay::PeerId;
 use uuid::Uuid;

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use chat::{AccountError, Chat, KeepError, Record, Token};
-use group::Name;
+use chat::{AccountError, Chat, KeepError, Token};
+use group::{Name, Record};
 
 use super::{Stored, after};
 

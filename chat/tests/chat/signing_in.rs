@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use chat::{BrowserKind, EndedLink, Record, Token};
-use group::Now;
+use chat::{BrowserKind, EndedLink, Token};
+use group::{Now, Record};
 
 use super::{Stored, after};
 
@@ -85,7 +85,7 @@ fn ten_thousand_sign_ins_and_sign_outs_leave_a_handful_of_facts() {
     churn(&mut member, phone, 100..10_100);
     // The phone, its link and the laptop have a slot each, and the laptop's kind has a sweep.
     assert!(stored_facts(&mut member) <= before + 4, "{} facts", stored_facts(&mut member));
-    assert!(!member.disk.iter().any(Record::erases_topic), "each would make the store search its whole file");
+    assert!(!member.disk.iter().any(chat::erases_topic), "each would make the store search its whole file");
 }
 
 #[test]

@@ -5,8 +5,8 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use chat::{Action, Annotation, Chat, Record, Token};
-use group::{Now, Timestamp};
+use chat::{Action, Annotation, Chat, Token};
+use group::{Now, Record, Timestamp};
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 

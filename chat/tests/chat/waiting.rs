@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use chat::{Action, Chat, KeepError, KeptState, Person, Record, Role, Update};
-use group::{Event, LeftReason, Now, Timestamp};
+use chat::{Action, Chat, KeepError, KeptState, Person, Role, Update};
+use group::{Event, LeftReason, Now, Record, Timestamp};
 
 use crate::{message, peer};
 

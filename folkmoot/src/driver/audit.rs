@@ -8,7 +8,7 @@ use std::io;
 
 use group::service::Position;
 use member::Member;
-use member::state::Snapshot;
+use services::state::Snapshot;
 use tracing::warn;
 use transport::runtime::spawn_blocking;
 

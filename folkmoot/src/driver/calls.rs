@@ -10,18 +10,19 @@ use std::time::Instant;
 
 use async_channel::WeakSender;
 use chat::Capacity;
+use chat::output::FileDescription;
 use futures::FutureExt;
 use futures::channel::oneshot;
 use futures::future::{BoxFuture, ready};
 use group::{Ended, Entry, Fence, HistoryError, Lease, Line, Now, TextFilter};
 use history::{Index, MessageId};
-use member::{FileDescription, Member};
+use member::Member;
 use transport::runtime;
 
 use super::monitor::Monitor;
 use super::outputs::Outputs;
-use super::unconfirmed::Lookup;
-use super::{findings, lookups, status, unconfirmed};
+use super::unconfirmed::{self, Lookup};
+use super::{findings, lookups, status};
 use crate::messaging::commands::UserCommand;
 use crate::messaging::query::Query;
 use crate::services::handlers::Handlers;

@@ -9,10 +9,11 @@
 
 use std::time::Duration;
 
+use chat::output::{ChatAnswer, FileCount};
 use futures::channel::oneshot;
 use futures::future::OptionFuture;
 use group::Now;
-use member::reports::{FileCount, HostReport};
+use member::reports::HostReport;
 use member::{Answer, Member};
 use transport::runtime::{spawn_blocking, timeout};
 
@@ -76,7 +77,11 @@ impl Examination {
                 free,
                 // The disk may have timed out, or there may be none.
                 log_base: base.flatten().flatten(),
-                missing_files: if let Ok(Answer::FilesCounted(count)) = missing { count } else { None },
+                missing_files: if let Ok(Answer::Chat(ChatAnswer::FilesCounted(count))) = missing {
+                    count
+                } else {
+                    None
+                },
             }
         }
     }
@@ -137,8 +142,8 @@ impl Examination {
             audit_age: storage.and_then(|storage| storage.audit_report().passed_at?.elapsed().ok()),
             log_base: self.log_base,
             trims_log: storage.is_some_and(Storage::trims_log),
-            is_keeper: member.deliveries().record_keepers().contains(&group.me().id),
-            pager: member.paging().options().cloned(),
+            is_keeper: member.people().record_keepers().contains(&group.me().id),
+            pager: member.people().pager_options().cloned(),
         }
     }
 }

@@ -148,7 +148,7 @@ pub(super) fn usage(member: &Member, outputs: &Outputs, now: Now) -> Vec<(Capaci
         // A member with a quota of zero is meant to hold no files, so it counts as empty.
         (Capacity::Files, used as f64 / quota.max(1) as f64),
         (Capacity::OnceKeys, group.run_key_usage(now)),
-        (Capacity::Unread, member.unread_usage()),
+        (Capacity::Unread, member.people().unread_usage()),
         (Capacity::Unconfirmed, f64::from(unconfirmed_percent) / 100.0),
         (Capacity::Removals, group.register().usage()),
     ];

@@ -59,7 +59,7 @@ pub(super) enum Input {
         done: group::Done,
     },
     /// The result of a health check.
-    Checked(member::work::CheckRun, Result<(), String>),
+    Checked(services::work::CheckRun, Result<(), String>),
     /// The author of the message that was looked up for this request.
     Author {
         request: u64,
@@ -68,9 +68,9 @@ pub(super) enum Input {
     /// A message that was looked up for the pager, which notifies people outside the chat.
     Found(history::MessageId, Option<group::Message>),
     /// What a message says about its file, if the message was found.
-    FileDescription(Option<member::FileDescription>),
+    FileDescription(Option<chat::output::FileDescription>),
     /// The outcome of copying a file to this member.
-    ExtraCopy(member::ExtraCopy),
+    ExtraCopy(chat::files::ExtraCopy),
     /// The result of checking the state machine's snapshot.
     Audited(StateAudit),
     /// The facts about this host that another member has asked for.

@@ -2,8 +2,8 @@
 //!
 //! Some features need threads, files or the application's own code: the transfer of files, health checks, the
 //! replicated state machine, and the guards that a program holds while it works as the leader or under a lock. The
-//! member only decides what they do. When host a gets the lease, for example, its member emits `AppAction::Guard`, and
-//! `Guards` wakes the program that waits in `Node::leading`.
+//! member only decides what they do. When host a gets the lease, for example, its member emits `ServiceAction::Guard`,
+//! and `Guards` wakes the program that waits in `Node::leading`.
 //!
 //! [`Shared`] is the part that other threads use too, without asking the driver.
 
@@ -23,7 +23,7 @@ use crate::transfer::exchange::Exchange;
 use crate::transfer::files::Files;
 
 /// The further time for which a leaving member waits for a slow disk to store the records that
-/// [delay its exit](chat::Record::delays_exit), without which a once-key could be used up or missed unnoticed.
+/// [delay its exit](group::Record::delays_exit), without which a once-key could be used up or missed unnoticed.
 /// It gets the same time to finish erasing a text.
 const EXIT_DELAY: Duration = Duration::from_secs(10);
 

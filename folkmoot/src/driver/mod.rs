@@ -275,7 +275,7 @@ impl Driver {
             Notice::Seen(id) => member.chat_mut().mark_seen(id),
             Notice::Read(id) => member.handle_read(id),
             Notice::Report(person, report) => member.handle_report(person, report, now),
-            Notice::Disconnected(person, device) => member.disconnect_device(person, device),
+            Notice::Disconnected(person, device) => member.devices().disconnect(person, device),
             Notice::Paged(call, has_succeeded) => member.handle_paged(call, has_succeeded, now),
             Notice::Uploaded(number, file) => member.chat_mut().handle_uploaded(number, file),
             Notice::UploadEnded(number, is_announced) => {
@@ -286,7 +286,7 @@ impl Driver {
             Notice::GuardDropped(ballot, failure) => member.handle_guard_dropped(ballot, failure, now),
             Notice::Unlock { request, has_stopped, caller } => {
                 outputs.layers.locks.handle_dropped(request, caller);
-                member.unlock(request, has_stopped, now);
+                member.locks().unlock(request, has_stopped, now);
             }
             Notice::WaitEnded => {
                 // All callers that wait for the lease share one request, which stands while any of them is left.
@@ -294,8 +294,8 @@ impl Driver {
                     member.cancel_guard();
                 }
             }
-            Notice::TurnBegun(claim) => member.begin_run(claim),
-            Notice::TurnDropped { claim, state } => member.end_run(claim, state, None),
+            Notice::TurnBegun(claim) => member.runs().begin_run(claim),
+            Notice::TurnDropped { claim, state } => member.runs().end_run(claim, state, None),
         }
     }
 
@@ -305,7 +305,10 @@ impl Driver {
         let Outputs { replies, users, .. } = &mut self.outputs;
         match command {
             UserCommand::Msg(msg) => {
-                let sent = member.msg(msg.author, &msg.to, msg.text, now).map(|id| replies.await_delivery(id));
+                let sent = member
+                    .private_messages(now)
+                    .msg(msg.author, &msg.to, msg.text)
+                    .map(|id| replies.await_delivery(id));
                 self.answer_in_order(msg.reply, sent);
             }
             UserCommand::Rename { user, name, reply } => {
@@ -467,6 +470,7 @@ impl Driver {
                     let Self { member, inputs, outputs, handlers, monitor, .. } = self;
                     files::carry_out(action, Context { member, outputs, handlers, monitor, now }, inputs);
                 }
+                Output::Presence(action) => files::carry_out_presence(action, &self.outputs.layers, &self.inputs),
                 Output::App(action) => {
                     let Self { member, inputs, outputs, handlers, monitor, .. } = self;
                     app::carry_out(action, Context { member, outputs, handlers, monitor, now }, inputs);

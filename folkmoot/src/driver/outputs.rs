@@ -16,9 +16,11 @@ use std::time::Duration;
 
 use chat::{KeptState, Update};
 use futures::future::select;
+use group::layer::{OutgoingEnvelope, RequestNumber};
 use group::{Group, News, Outgoing, Report};
-use member::{Answer, Member, NetAction, RequestNumber};
+use member::{Answer, Member, NetAction};
 use overlay::{Class, Farewell, PeerId};
+use services::output::ServiceAnswer;
 use transport::{Batch, Mesh};
 
 use super::bulk::Bulk;
@@ -106,7 +108,9 @@ impl Outputs {
         let shared = &self.layers.shared;
         match action {
             NetAction::Send(to, message) => self.send(to, &message),
-            NetAction::SendEnvelope { to, tag, content } => shared.exchange.send(&to, tag, &[&content]),
+            NetAction::SendEnvelope(OutgoingEnvelope { to, tag, content }) => {
+                shared.exchange.send(&to, tag, &[&content])
+            }
             NetAction::TakeEnvelope { from, tag, content } => shared.exchange.handle_envelope(from, tag, content),
             NetAction::Contact(peer) => shared.exchange.handle_peer(peer, true),
             NetAction::Lost(peer) => shared.exchange.handle_peer(peer, false),
@@ -140,7 +144,7 @@ impl Outputs {
     /// Answers the caller of a request, after delivering the events that came before the answer.
     pub(super) fn answer(&mut self, request: RequestNumber, answer: Answer) {
         // An answer about locks goes out without waiting for the earlier events.
-        if !matches!(answer, Answer::Keyspace(_)) {
+        if !matches!(answer, Answer::Service(ServiceAnswer::Keyspace(_))) {
             self.readers.flush();
         }
         self.replies.handle_answer(request, answer);

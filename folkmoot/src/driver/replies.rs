@@ -12,9 +12,10 @@ use std::collections::BTreeMap;
 
 use chat::Kept;
 use futures::channel::oneshot;
+use group::layer::RequestNumber;
 use group::{AppendError, Delivery, Entry, Member, SayError};
 use history::{Fate, Index, MessageId};
-use member::{Answer, RequestNumber};
+use member::Answer;
 
 use crate::messaging::commands::Submit;
 use crate::settings::error::StartError;

@@ -22,11 +22,12 @@ use std::pin::pin;
 use std::time::Duration;
 
 use chat::file::Attachment;
+use chat::holdback::{FACTS_TIMEOUT, FILL_TIMEOUT};
 use chat::{Annotation, FileId, Stage};
 use futures::future::{OptionFuture, select};
 use group::{Ended, HistoryError, Line, TextFilter, Timestamp};
 use history::{Index, MessageId};
-use member::{FACTS_TIMEOUT, FILL_TIMEOUT, Member};
+use member::Member;
 use transport::runtime;
 
 use super::Node;

@@ -10,10 +10,10 @@ use std::fmt::Display;
 use std::sync::Arc;
 use std::time::Duration;
 
+use chat::Reading;
 use futures::FutureExt as _;
 use futures::channel::oneshot;
 use group::service::{Obstacle, Tag};
-use member::Reading;
 use overlay::wording;
 use store::Keep;
 use transport::runtime;

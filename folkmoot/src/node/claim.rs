@@ -11,7 +11,9 @@ use futures::channel::oneshot;
 use group::service::{OldRun, Run, RunKey, RunName, RunState};
 use group::{Ended, Now};
 use history::MessageId;
-use member::{Answer, ClaimError, Member, RunDetails, RunList, Verdict, confirm_timeout};
+use member::{Answer, Member};
+use services::once::{ClaimError, RunDetails, RunList, Verdict, confirm_timeout};
+use services::output::ServiceAnswer;
 use transport::runtime;
 
 use super::Node;
@@ -62,7 +64,7 @@ impl Node {
     ///
     /// See [`ClaimError`].
     pub async fn claim(&self, key: RunKey) -> Result<Claim, ClaimError> {
-        self.await_verdict(move |member, request, now| member.claim(request, key, now)).await.map(Claim::begun)
+        self.await_verdict(move |member, request, now| member.runs().claim(request, key, now)).await.map(Claim::begun)
     }
 
     /// Like [`claim`](Self::claim), but [`runs`](Self::runs) shows the key's text. The keys of a frequent job, whose
@@ -81,8 +83,8 @@ impl Node {
     ///
     /// The group has no fixed voters, or the member has left.
     pub async fn runs(&self) -> Result<RunList, ClaimError> {
-        let asked = self.ask_member(|member, request, now| member.list_runs(request, now));
-        let Answer::Runs(listed) = asked.await? else { return Err(wrong_answer().into()) };
+        let asked = self.ask_member(|member, request, now| member.runs().list_runs(request, now));
+        let Answer::Service(ServiceAnswer::Runs(listed)) = asked.await? else { return Err(wrong_answer().into()) };
         let mut list = listed?;
         // A snapshot below level 3 has no texts, so after a restart they are only in the stored log.
         let runs = list.runs.clone();
@@ -110,7 +112,9 @@ impl Node {
             Turn { node, claim: Some(claim), id: None, progress: Progress::Untold }
         });
         let mut turn = claimed.await?;
-        let Answer::Claimed(verdict) = answer.await.map_err(|_| Ended)? else { return Err(wrong_answer().into()) };
+        let Answer::Service(ServiceAnswer::Claimed(verdict)) = answer.await.map_err(|_| Ended)? else {
+            return Err(wrong_answer().into());
+        };
         match verdict? {
             Verdict::Taken(run) => return Ok(Claim::Taken(run)),
             Verdict::TakenLongAgo(run) => return Ok(Claim::TakenLongAgo(run)),
@@ -134,7 +138,7 @@ impl Node {
             confirm_timeout(cx.member.group())
         };
         let Ok(limit) = self.call(begin).await else { return false };
-        matches!(runtime::timeout(limit, confirmed).await, Some(Ok(Answer::RunEnded)))
+        matches!(runtime::timeout(limit, confirmed).await, Some(Ok(Answer::Service(ServiceAnswer::RunEnded))))
     }
 }
 
@@ -186,14 +190,14 @@ impl Turn {
     #[doc(hidden)]
     pub async fn finish_with(mut self, code: u8, details: RunDetails) -> bool {
         let Some(claim) = self.claim.take() else { return false };
-        self.node.confirm_end(move |member, request| member.finish_run(claim, code, details, request)).await
+        self.node.confirm_end(move |member, request| member.runs().finish_run(claim, code, details, request)).await
     }
 
     /// Frees the key, because the work could not begin. Returns true if the group has confirmed that in the same time.
     /// The run counts as [missed](RunList::missed) until somebody claims the key again.
     pub async fn withdraw(mut self) -> bool {
         let Some(claim) = self.claim.take() else { return false };
-        self.node.confirm_end(move |member, request| member.end_run(claim, None, Some(request))).await
+        self.node.confirm_end(move |member, request| member.runs().end_run(claim, None, Some(request))).await
     }
 }
 

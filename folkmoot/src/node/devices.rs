@@ -7,10 +7,12 @@
 //! The command that pages people reports its outcome here too.
 
 use chat::Person;
+use chat::call::CallId;
+use chat::output::ChatAnswer;
+use chat::personal::{Changes, Device, Report};
 use group::Ended;
 use history::MessageId;
-use member::personal::{Changes, Device, Report};
-use member::{Answer, CallId};
+use member::Answer;
 
 use super::Node;
 use crate::answer::wrong_answer;
@@ -50,7 +52,7 @@ impl Devices<'_> {
         let notices = self.node.users.notices.clone();
         self.node
             .call(move |cx| {
-                cx.member.connect_device(person, device);
+                cx.member.devices().connect(person, device);
                 Connected { person, device, notices }
             })
             .await
@@ -58,15 +60,16 @@ impl Devices<'_> {
 
     /// Returns true if a guest should move to this member, because a further device of theirs connects here.
     pub async fn place_guest(self, person: Person) -> Result<bool, Ended> {
-        let asked = self.node.ask_member(move |member, request, now| member.place_guest(request, person, now));
-        let Answer::Placed { is_here } = asked.await? else { return Err(wrong_answer()) };
+        let asked =
+            self.node.ask_member(move |member, request, now| member.devices().place(request, person, now.instant));
+        let Answer::Chat(ChatAnswer::Placed { is_here }) = asked.await? else { return Err(wrong_answer()) };
         Ok(is_here)
     }
 
     /// Returns the changes of a guest's record after each of some versions, all as of one moment.
     pub async fn record_changes<const N: usize>(self, person: Person, after: [u64; N]) -> Result<[Changes; N], Ended> {
         self.node
-            .call(move |cx| after.map(|version| cx.member.record_changes(person, version).unwrap_or_default()))
+            .call(move |cx| after.map(|version| cx.member.people().record_changes(person, version).unwrap_or_default()))
             .await
     }
 

@@ -7,11 +7,11 @@
 //! Each such change therefore gives a `Receipt`. To *settle* it is to wait until a disk has stored the change, and a
 //! moment longer for it to reach the other members. The member decides when that is so, and these methods ask it.
 
+use chat::output::{ChatAnswer, NotStored, Settlement, Storage};
 use chat::{DiskError, Receipt};
 use group::Ended;
 use history::MessageId;
 use member::Answer;
-use member::reports::{NotStored, Settlement, Storage};
 use thiserror::Error;
 
 use super::Node;
@@ -57,23 +57,24 @@ impl Node {
     /// Waits until a message would survive the death of this member, or says why it would not.
     #[doc(hidden)]
     pub async fn settle_message(&self, message: MessageId) -> Result<Result<(), NotStored>, Ended> {
-        let asked = self.ask_member(move |member, request, now| member.settle_message(request, message, now));
-        let Answer::MessageSettled(verdict) = asked.await? else { return Err(wrong_answer()) };
+        let asked = self
+            .ask_member(move |member, request, now| member.durability().settle_message(request, message, now.instant));
+        let Answer::Chat(ChatAnswer::MessageSettled(verdict)) = asked.await? else { return Err(wrong_answer()) };
         Ok(verdict)
     }
 
     /// Waits for changes to be stored, and a moment for them to spread. Without receipts, it waits for all changes so
     /// far.
     pub(super) async fn settle(&self, receipts: Vec<Receipt>) -> Result<Settlement, Ended> {
-        let asked = self.ask_member(|member, request, now| member.changes().settle(request, receipts, now));
-        let Answer::Settled(settlement) = asked.await? else { return Err(wrong_answer()) };
+        let asked = self.ask_member(|member, request, now| member.durability().settle(request, receipts, now.instant));
+        let Answer::Chat(ChatAnswer::Settled(settlement)) = asked.await? else { return Err(wrong_answer()) };
         Ok(settlement)
     }
 
     /// Waits until this member's own disk has its records so far, or has failed.
     pub(super) async fn settle_locally(&self) -> Result<Storage, Ended> {
-        let asked = self.ask_member(|member, request, now| member.changes().settle_locally(request, now));
-        let Answer::Settled(settlement) = asked.await? else { return Err(wrong_answer()) };
+        let asked = self.ask_member(|member, request, now| member.durability().settle_locally(request, now.instant));
+        let Answer::Chat(ChatAnswer::Settled(settlement)) = asked.await? else { return Err(wrong_answer()) };
         Ok(settlement.storage)
     }
 

@@ -9,10 +9,11 @@
 
 use std::time::Duration;
 
+use chat::alerts::board::{Choice, OpenAlert, View};
+use chat::output::ChatAnswer;
 use chat::{Alert, AlertError, Chat, DiskError, Hook, HookError, Receipt, RoomName, Token};
 use group::{Ended, HistoryError, Name, Now};
 use history::MessageId;
-use member::board::{Choice, OpenAlert, View};
 use member::{Answer, Member};
 use overlay::PeerId;
 use transport::runtime;
@@ -167,7 +168,7 @@ impl Hooks<'_> {
     /// Returns the name of this member's fallback for alerts, if its account was removed.
     #[doc(hidden)]
     pub async fn removed_fallback(self) -> Result<Option<Name>, Ended> {
-        self.0.call(|cx| cx.member.paging().removed_fallback().cloned()).await
+        self.0.call(|cx| cx.member.people().removed_fallback().cloned()).await
     }
 
     /// Checks that a token is a hook's.
@@ -187,7 +188,7 @@ impl Hooks<'_> {
     /// See [`AlertError`]. It is safe to post the alert again.
     pub async fn post(self, alert: Alert) -> Result<(), AlertError> {
         let asked = self.0.ask_member(|member, request, now| member.deliver_alert(request, alert, now));
-        let Answer::Alert(outcome) = asked.await? else { return Err(wrong_answer().into()) };
+        let Answer::Chat(ChatAnswer::Alert(outcome)) = asked.await? else { return Err(wrong_answer().into()) };
         outcome
     }
 }

@@ -5,13 +5,14 @@
 //! one moment, as this member knows it. The only error is that the member has left.
 
 use chat::mention::Callee;
+use chat::output::ChatAnswer;
 use chat::{Capacity, Topic};
 use group::fitness::Bottleneck;
 use group::service::Unready;
 use group::{Defects, Ended, Fence, Name};
 use member::Answer;
-use member::work::WorkStatus;
 use overlay::PeerId;
+use services::work::WorkStatus;
 use store::AuditReport;
 
 use super::Node;
@@ -101,7 +102,7 @@ impl Node {
     /// This member has left.
     pub async fn unready(&self) -> Result<Option<Unready>, Ended> {
         let asked = self.ask_member(|member, request, now| member.file_copies().check_readiness(request, now));
-        let Answer::Readiness(verdict) = asked.await? else { return Err(wrong_answer()) };
+        let Answer::Chat(ChatAnswer::Readiness(verdict)) = asked.await? else { return Err(wrong_answer()) };
         Ok(verdict.err())
     }
 

@@ -14,7 +14,9 @@ use futures::channel::oneshot;
 use group::Ended;
 use group::service::{FamilyName, FamilyRecord, OldRun, RunKey, RunName, Stoppability};
 use history::MessageId;
-use member::{Answer, ClaimError, RunDetails, confirm_timeout};
+use member::Answer;
+use services::once::{ClaimError, RunDetails, confirm_timeout};
+use services::output::ServiceAnswer;
 use transport::runtime;
 
 use super::{Claim, Node, Turn};
@@ -46,7 +48,7 @@ impl Jobs<'_> {
     /// Like [`claim_without_beginning`](Self::claim_without_beginning), and waits this long for a verdict, up to an
     /// hour.
     pub async fn claim_waiting(self, name: RunName, wait: Duration) -> Result<Claim, ClaimError> {
-        self.node.await_verdict(move |member, request, now| member.claim_waiting(request, name, wait, now)).await
+        self.node.await_verdict(move |member, request, now| member.runs().claim_named(request, name, wait, now)).await
     }
 
     /// Like [`Node::finish_run`], and also records the details of the run.
@@ -56,8 +58,8 @@ impl Jobs<'_> {
         if node.call(|cx| cx.member.group().initial_config().is_none()).await != Ok(false) {
             return false;
         }
-        let is_confirmed =
-            node.confirm_end(move |member, request| member.finish_earlier_run((key, claim), code, details, request));
+        let is_confirmed = node
+            .confirm_end(move |member, request| member.runs().finish_earlier_run((key, claim), code, details, request));
         is_confirmed.await
             && node.call(move |cx| cx.member.group().run(key).map(|run| run.claim)).await == Ok(Some(claim))
     }
@@ -90,11 +92,11 @@ impl Jobs<'_> {
             let replies = &mut cx.outputs.replies;
             // Without a claim there is no withdrawal to confirm. `reply` is then dropped, which ends the wait below.
             let request = if claim.is_some() { replies.add(reply) } else { replies.next_number() };
-            cx.member.miss_run(request, name, claim, reason.as_deref(), cx.now)?;
+            cx.member.runs().miss_run(request, name, claim, reason.as_deref(), cx.now)?;
             Ok::<_, ClaimError>(confirm_timeout(cx.member.group()))
         };
         let limit = self.node.call(begin).await??;
-        Ok(matches!(runtime::timeout(limit, confirmed).await, Some(Ok(Answer::RunEnded))))
+        Ok(matches!(runtime::timeout(limit, confirmed).await, Some(Ok(Answer::Service(ServiceAnswer::RunEnded)))))
     }
 
     /// Returns a new turn for a run that has outlived this member's last process, unless it is unknown or has ended.
@@ -102,7 +104,7 @@ impl Jobs<'_> {
         let node = self.node.clone();
         let resume = move |cx: Context<'_>| {
             let request = cx.outputs.replies.next_number();
-            let is_resumed = cx.member.resume_run(request, &name, claim, cx.now);
+            let is_resumed = cx.member.runs().resume_run(request, &name, claim, cx.now);
             if is_resumed { Some(Turn::resumed(node, request, claim)) } else { None }
         };
         self.node.call(resume).await
@@ -137,7 +139,7 @@ impl Jobs<'_> {
     /// in a [step-down](Node::step_down), so that the job should run again.
     pub async fn finish_and_await_rerun(self) -> Result<(), Ended> {
         let asked = self.node.ask_member(|member, request, _| member.finish_job(request));
-        let Answer::RerunJob = asked.await? else { return Err(wrong_answer()) };
+        let Answer::Service(ServiceAnswer::RerunJob) = asked.await? else { return Err(wrong_answer()) };
         Ok(())
     }
 

@@ -9,9 +9,11 @@
 
 use std::sync::{Arc, PoisonError};
 
+use chat::identity::Removable;
+use chat::output::ChatAnswer;
 use chat::{Full, Guests, Person, Token};
 use group::{Ended, Name, UserRefusal};
-use member::{Answer, Removable};
+use member::Answer;
 use overlay::PeerId;
 
 use super::Node;
@@ -87,7 +89,9 @@ impl Lobby<'_> {
     #[doc(hidden)]
     pub async fn remove_guest(self, guest: Person, with_files: bool) -> Result<(Vec<Name>, usize), Ended> {
         let asked = self.0.ask_member(move |member, request, now| member.remove_guest(request, guest, with_files, now));
-        let Answer::GuestRemoved { receipt, files } = asked.await? else { return Err(wrong_answer()) };
+        let Answer::Chat(ChatAnswer::GuestRemoved { receipt, files }) = asked.await? else {
+            return Err(wrong_answer());
+        };
         Ok((self.0.settle(vec![receipt]).await?.unreached, files))
     }
 }
@@ -153,7 +157,7 @@ impl Lobby<'_> {
     /// Returns the members to which a guest can move without bringing their private messages along.
     #[doc(hidden)]
     pub async fn record_keepers(self) -> Result<Vec<PeerId>, Ended> {
-        self.0.call(|cx| cx.member.deliveries().record_keepers()).await
+        self.0.call(|cx| cx.member.people().record_keepers()).await
     }
 
     /// Returns the name of somebody other than `asker` for which this one could be mistaken.

@@ -8,9 +8,10 @@
 //! the hold, so that a caller which goes away leaves nothing behind.
 
 use group::{Ended, Now};
-use keyspace::{Query, SessionId, Terms};
-use member::locks::{LockError, LockOptions, Request, Response};
 use member::{Answer, Member};
+use services::keyspace::{Query, SessionId, Terms};
+use services::locks::{LockError, LockOptions, Request, Response};
+use services::output::ServiceAnswer;
 
 use super::Node;
 use crate::answer::wrong_answer;
@@ -57,7 +58,7 @@ impl Node {
     pub async fn lock_with(&self, name: &str, options: LockOptions) -> Result<Lock, LockError> {
         let ticket = Ticket::new(self.users.notices.clone());
         let name = name.to_owned();
-        self.await_grant(ticket, move |member, request, now| member.lock(request, &name, options, now)).await
+        self.await_grant(ticket, move |member, request, now| member.locks().lock(request, &name, options, now)).await
     }
 
     /// Revokes the present holder of a lock, which must stop its work. The lock passes on once that holder releases it,
@@ -135,7 +136,9 @@ impl Sessions<'_> {
     pub async fn resume_lock(self, handle: SessionId) -> Result<Lock, LockError> {
         let mut ticket = Ticket::new(self.node.users.notices.clone());
         ticket.has_stopped = false;
-        self.node.await_grant(ticket, move |member, request, now| member.resume_lock(request, handle, now)).await
+        self.node
+            .await_grant(ticket, move |member, request, now| member.locks().resume_lock(request, handle, now))
+            .await
     }
 
     /// Releases the hold of a handle. Returns true once the group has confirmed that.
@@ -143,15 +146,17 @@ impl Sessions<'_> {
         let request = Ticket::next_request();
         let confirmed = self.node.ask(move |cx, reply| {
             cx.outputs.layers.locks.handle_dropped(request, Some(reply));
-            cx.member.release_earlier_lock(request, handle, cx.now);
+            cx.member.locks().release_earlier_lock(request, handle, cx.now);
         });
         confirmed.await == Ok(true)
     }
 
     /// Reads or changes the keys and sessions, and waits for the answer.
     pub async fn ask_keyspace(self, request: Request) -> Result<Response, LockError> {
-        let asked = self.node.ask_member(|member, number, now| member.ask_keyspace(number, request, now));
-        let Answer::Keyspace(response) = asked.await? else { return Err(wrong_answer().into()) };
+        let asked = self.node.ask_member(|member, number, now| member.locks().ask_keyspace(number, request, now));
+        let Answer::Service(ServiceAnswer::Keyspace(response)) = asked.await? else {
+            return Err(wrong_answer().into());
+        };
         response
     }
 }

@@ -9,8 +9,9 @@ use std::time::{Duration, Instant};
 
 use chat::FileId;
 use chat::file::Attachment;
+use chat::output::{ChatAnswer, Whereabouts};
 use group::Ended;
-use member::{Answer, Whereabouts};
+use member::Answer;
 use overlay::PeerId;
 
 use super::Node;
@@ -132,7 +133,7 @@ impl LostFiles<'_> {
 
     async fn search(self, files: Vec<FileId>) -> Result<Box<Whereabouts>, Ended> {
         let asked = self.node.ask_member(move |member, request, now| member.file_copies().search(request, files, now));
-        let Answer::FilesSearched(found) = asked.await? else { return Err(wrong_answer()) };
+        let Answer::Chat(ChatAnswer::FilesSearched(found)) = asked.await? else { return Err(wrong_answer()) };
         Ok(found)
     }
 

@@ -46,12 +46,13 @@ use std::time::Duration;
 use async_channel::Sender;
 use bytes::Bytes;
 use futures::channel::oneshot;
+use group::layer::RequestNumber;
 use group::{
     AppendError, CastError, Delivery, Ended, Entry, Group, HistoryError, Leader, LeaderError, Member, Members,
     MsgError, Name, Now, SayError, TakeoverError, UserRefusal, text,
 };
 use history::{Index, MessageId};
-use member::{Answer, RequestNumber};
+use member::Answer;
 use overlay::{Address, PeerId};
 use transport::Mesh;
 

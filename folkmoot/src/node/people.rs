@@ -8,6 +8,7 @@
 //! These changes spread beside the log, so they need no quorum. Each waits until a disk has it, and returns the members
 //! that it has not reached yet.
 
+use chat::output::ChatAnswer;
 use chat::{Account, AccountError, DiskError, KeepError, Person, Receipt, Token};
 use group::{Ended, Name};
 use member::Answer;
@@ -145,7 +146,9 @@ impl People<'_> {
         let by = self.0.lobby().guests().moderator(moderator).cloned().ok_or(AccountError::NotModerator)?;
         let asked =
             self.0.ask_member(move |member, request, now| member.remove_guest_as(request, Person::of(id), by, now));
-        let Answer::GuestRemoved { receipt, files } = asked.await? else { return Err(wrong_answer().into()) };
+        let Answer::Chat(ChatAnswer::GuestRemoved { receipt, files }) = asked.await? else {
+            return Err(wrong_answer().into());
+        };
         Ok((id, self.0.settle(vec![receipt]).await?.stored()?, files))
     }
 

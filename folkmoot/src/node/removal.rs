@@ -7,8 +7,9 @@
 //! A peer can thus be kept out by a ban or by the roll, and [`Node::allow`] lifts both. Decision 48 in `docs/decisions`
 //! has the design.
 
+use chat::identity::Removable;
 use group::{AllowError, Ended, LeaderError, Name, RemoveError};
-use member::{Answer, Removable};
+use member::Answer;
 use overlay::PeerId;
 
 use super::Node;

@@ -13,7 +13,9 @@ use std::collections::BTreeMap;
 use std::io::Read;
 use std::time::Duration;
 
+use chat::alerts::board::OpenAlert;
 use chat::file::Attachment;
+use chat::output::{ChatAnswer, Storage};
 use chat::{
     Annotation, DiskError, EditError, Full, KeepError, Kept, KeptState, MessageKey, Person, Progress, Reaction,
     ReactionError, RoomError,
@@ -22,8 +24,6 @@ use futures::channel::oneshot;
 use group::{Delivery, Ended, HistoryError, MsgError, Name, SayError, Timestamp, text};
 use history::MessageId;
 use member::Answer;
-use member::board::OpenAlert;
-use member::reports::Storage;
 use overlay::PeerId;
 use thiserror::Error;
 use transport::runtime;
@@ -207,7 +207,7 @@ impl<'a> Speaker<'a> {
         let asked = self.node.ask_member(move |member, request, now| {
             member.edit(request, author, &post.line.message, &post.annotation, &text, now);
         });
-        let Answer::Edited(edited) = asked.await.map_err(SayError::from)? else {
+        let Answer::Chat(ChatAnswer::Edited(edited)) = asked.await.map_err(SayError::from)? else {
             return Err(SayError::from(wrong_answer()).into());
         };
         match edited? {
@@ -276,11 +276,11 @@ impl<'a> Speaker<'a> {
         let (caller, mut attempt) = oneshot::channel();
         let Self { key, written_at, .. } = self;
         let kept = self.node.call(move |cx| {
-            let kept = cx.member.keep_once(from, &to, text, key, written_at, cx.now)?;
+            let kept = cx.member.private_messages(cx.now).keep_once(from, &to, text, key, written_at)?;
             // The caller waits a moment for an outcome that may come soon: the delivery, or a copy at another member.
             let longest_wait = match kept.state {
                 KeptState::Waiting if cx.member.chat().is_here(&to) => ATTEMPT_TIMEOUT,
-                KeptState::Waiting if cx.member.deliveries().is_depositing(&kept) => DEPOSIT_TIMEOUT,
+                KeptState::Waiting if cx.member.people().is_depositing(&kept) => DEPOSIT_TIMEOUT,
                 _ => return Ok((kept, Duration::ZERO)),
             };
             cx.outputs.replies.await_attempt(kept.id, caller);
@@ -308,7 +308,7 @@ impl<'a> Speaker<'a> {
         let to = to.to_owned();
         let text = text.to_owned();
         let sent = self.node.call(move |cx| {
-            let first = cx.member.msg_once(from, &to, text, key, cx.now)?;
+            let first = cx.member.private_messages(cx.now).msg_once(from, &to, text, key)?;
             let Progress::UnderWay(attempt) = first.progress else { return Ok((first, None)) };
             Ok::<_, MsgError>((first, Some(cx.outputs.replies.await_delivery(attempt))))
         });
@@ -328,7 +328,7 @@ impl<'a> Speaker<'a> {
     /// The member has left.
     pub async fn private_author(self, id: MessageId) -> Result<Option<PeerId>, Ended> {
         let reader = Person::of(self.id());
-        self.node.call(move |cx| cx.member.private_author(id, reader)).await
+        self.node.call(move |cx| cx.member.people().private_author(id, reader)).await
     }
 
     /// Returns the author's private messages that wait here, after the latest that have been delivered or have expired.
@@ -390,13 +390,13 @@ impl<'a> Speaker<'a> {
     #[doc(hidden)]
     pub async fn sent_privately(self) -> Result<BTreeMap<MessageId, Timestamp>, Ended> {
         let author = Person::of(self.id());
-        self.node.call(move |cx| cx.member.sent_privately(author)).await
+        self.node.call(move |cx| cx.member.people().sent_privately(author)).await
     }
 
     /// Returns true if the latest attempt to deliver a private message found no room in its recipient's record.
     #[doc(hidden)]
     pub async fn has_met_full_record(self, id: MessageId) -> bool {
-        self.node.call(move |cx| cx.member.deliveries().has_met_full_record(id)).await.unwrap_or(false)
+        self.node.call(move |cx| cx.member.people().has_met_full_record(id)).await.unwrap_or(false)
     }
 
     /// Returns the message that somebody means by an id. A reaction is shown as part of its target, so it stands for

@@ -43,7 +43,7 @@ impl Inbox<'_> {
 
     /// Returns the messages that a terminal has counted as read within the last week, the oldest first.
     pub async fn recently_read(self) -> Result<Vec<Private>, Ended> {
-        self.node.call(|cx| cx.member.recently_read()).await
+        self.node.call(|cx| cx.member.people().recently_read()).await
     }
 
     /// Returns a function with which any thread can report that the owner has read a message. Unlike a clone of the

@@ -107,7 +107,7 @@ impl Stored {
             // If the caller has gone, the driver may have ended this upload already.
             if !caller.is_canceled() {
                 cx.outputs.replies.await_copies(number, progress, caller);
-                cx.member.replicate(number, file, size, cx.now);
+                cx.member.file_copies().replicate(number, file, size, cx.now);
             }
         });
         stored.copies = replicated.await?;

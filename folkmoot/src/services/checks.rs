@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures::lock::Mutex;
-use member::work::{CheckKind, CheckRun};
+use services::work::{CheckKind, CheckRun};
 use transport::runtime;
 
 /// A function that gets its deadline, and may block.

@@ -16,7 +16,7 @@ use std::time::Instant;
 
 use futures::channel::oneshot;
 use group::{Fence, Lease};
-use member::work::Failure;
+use services::work::Failure;
 
 use crate::notice::{Notice, Notices};
 use crate::services::term::{Grant, Term};

@@ -14,8 +14,8 @@ use std::time::{Duration, Instant};
 
 use futures::channel::oneshot;
 use group::{Fence, Timestamp};
-use member::locks::{LockError, LockEvent};
 use serde::Serialize;
+use services::locks::{LockError, LockEvent};
 
 use crate::notice::{Notice, Notices};
 use crate::services::term::{Grant, Term};
@@ -131,8 +131,10 @@ impl Lock {
     }
 }
 
-impl From<keyspace::Lock> for HeldLock {
-    fn from(keyspace::Lock { terms, token, has_expired, waiting, since, is_revoked, .. }: keyspace::Lock) -> Self {
+impl From<services::keyspace::Lock> for HeldLock {
+    fn from(
+        services::keyspace::Lock { terms, token, has_expired, waiting, since, is_revoked, .. }: services::keyspace::Lock,
+    ) -> Self {
         Self {
             name: terms.name,
             holder: terms.member,

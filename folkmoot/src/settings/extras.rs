@@ -10,8 +10,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_channel::Sender;
+use chat::Reading;
+use chat::backfill::Limit;
 use group::service::{InitialConfig, Level, MAX_STOPPING, Obstacle, Tag};
-use member::{Limit, Reading, Setup};
+use member::Setup;
 use overlay::wording::OBSERVER;
 use store::Keep;
 
@@ -72,7 +74,7 @@ pub struct Extras {
     /// True if the member pages accounts.
     pub pages_accounts: bool,
     /// Whom else it pages, and how often.
-    pub paging: member::PagingSetup,
+    pub paging: chat::call::PagingSetup,
     /// Is told why the member cannot join yet.
     pub on_obstacle: Option<Listener>,
     /// Adds to the findings about this host.
@@ -90,11 +92,11 @@ pub(crate) type Concerns = fn(&group::Name) -> Vec<Finding>;
 #[derive(Debug)]
 pub enum PagerTask {
     /// Run the command, and report how that has ended.
-    Page(Box<member::Call>),
+    Page(Box<chat::call::Call>),
     /// Tell the operator that accounts' calls may have gone unpaged.
     ReportLoss,
     /// Note what has become of a call for the owner.
-    Note(member::OwnCall),
+    Note(chat::call::OwnCall),
 }
 
 /// A function that gets each obstacle, and a description with its causes.
@@ -120,18 +122,18 @@ impl Extras {
             Some(_) => return Err(StartError::Keep),
             None => None,
         };
-        setup.files.guest_quota = self.guest_quota;
-        setup.files.expiry = self.file_expiry;
-        setup.reading = self.reading;
+        setup.chat.files.guest_quota = self.guest_quota;
+        setup.chat.files.expiry = self.file_expiry;
+        setup.chat.reading = self.reading;
         setup.work.has_host_check = self.checks.host.is_some();
         setup.work.has_job_check = self.checks.job.is_some();
         setup.work.check_interval = self.check_interval.unwrap_or(setup.work.check_interval);
         setup.work.program.clone_from(&self.program);
-        setup.serves_devices = true;
-        setup.refuses_files = self.file_quota == Some(0);
-        setup.takes_extra_copies = self.is_roaming;
-        setup.is_pager = self.pages_accounts;
-        setup.paging = self.paging.clone();
+        setup.chat.serves_devices = true;
+        setup.chat.refuses_files = self.file_quota == Some(0);
+        setup.chat.takes_extra_copies = self.is_roaming;
+        setup.chat.is_pager = self.pages_accounts;
+        setup.chat.paging = self.paging.clone();
         setup.announces = self.announces;
         setup.is_headless = self.is_headless || self.is_unattended();
         if !CHECK_INTERVALS.contains(&setup.work.check_interval) {

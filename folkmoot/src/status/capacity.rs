@@ -9,8 +9,8 @@
 use chat::Capacity;
 use group::Name;
 use group::text::quote;
-use keyspace::reserve::most_common;
 use member::Member;
+use services::keyspace::reserve::most_common;
 
 use super::finding::{Finding, FindingKind};
 
@@ -65,7 +65,7 @@ fn main_user(member: &Member, capacity: Capacity) -> Option<String> {
     match capacity {
         Capacity::Sessions => {
             let sessions = || member.keyspace().into_iter().flat_map(|image| image.keyspace.sessions());
-            let (is_client, _) = most_common(sessions().map(keyspace::Session::is_client))?;
+            let (is_client, _) = most_common(sessions().map(services::keyspace::Session::is_client))?;
             let of_kind = || sessions().filter(|session| session.is_client() == is_client);
             let (name, _) = most_common(of_kind().map(|session| &session.terms.name))?;
             let (host, _) = most_common(of_kind().map(|session| &session.terms.member))?;

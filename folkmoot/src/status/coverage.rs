@@ -6,9 +6,10 @@
 
 use std::collections::BTreeMap;
 
+use chat::call::PagerOptions;
 use group::Name;
 use member::Member;
-use member::reports::{HostAnswer, HostReport, PagerOptions};
+use member::reports::{HostAnswer, HostReport};
 
 use super::finding::{Finding, FindingKind, list};
 

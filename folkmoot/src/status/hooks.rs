@@ -8,10 +8,10 @@
 use std::collections::BTreeSet;
 
 use chat::Chat;
+use chat::alerts::board::{MAX_ALERTS, View};
 use group::text::quote;
 use group::{Group, Now};
 use member::Member;
-use member::board::{MAX_ALERTS, View};
 
 use super::finding::{Finding, FindingKind};
 
@@ -34,14 +34,14 @@ pub(crate) fn diagnose(member: &Member, now: Now) -> impl Iterator<Item = Findin
 
 /// Reports that this member's `--notify-fallback` names somebody who cannot be paged.
 pub(crate) fn diagnose_fallback(member: &Member) -> Option<Finding> {
-    if let Some(name) = member.paging().removed_fallback() {
+    if let Some(name) = member.people().removed_fallback() {
         let problem = format!("--notify-fallback names {name}, whose account was removed");
         let remedy = "restart that member with another name in --notify-fallback, or add the account with `folkmoot \
                       person add NAME`";
         return Some(Finding { remedy, ..Finding::new(FindingKind::PagingFailed, Vec::new(), problem) });
     }
     // This is only advice, because a new group gets its options before its accounts.
-    let problem = format!("--notify-fallback names {}, who has no account", member.paging().unknown_fallback()?);
+    let problem = format!("--notify-fallback names {}, who has no account", member.people().unknown_fallback()?);
     Some(Finding::new(FindingKind::UnknownCallee, Vec::new(), problem))
 }
 

@@ -7,8 +7,8 @@
 use chat::Capacity;
 use group::Name;
 use group::text::quote;
-use keyspace::{Keyspace, MAX_BYTES, MAX_KEYS, Query, Usage};
-use member::locks::LockStatus;
+use services::keyspace::{Keyspace, MAX_BYTES, MAX_KEYS, Query, Usage};
+use services::locks::LockStatus;
 
 use super::finding::{Finding, FindingKind};
 

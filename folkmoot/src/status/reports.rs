@@ -9,8 +9,8 @@ use std::path::PathBuf;
 
 use group::service::Level;
 use group::{Displaced, Name};
-use member::locks::LockStatus;
 use serde::Serialize;
+use services::locks::LockStatus;
 
 use super::finding::Finding;
 

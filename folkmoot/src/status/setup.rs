@@ -10,7 +10,7 @@ use group::service::RunState;
 use group::{Now, Timestamp};
 use member::Member;
 use member::reports::ClockOffsets;
-use member::work::WorkState;
+use services::work::WorkState;
 
 use super::finding::{Finding, FindingKind};
 

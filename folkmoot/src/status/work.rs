@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use member::work::{MemberWork, STALL_AFTER, WorkState, WorkStatus};
+use services::work::{MemberWork, STALL_AFTER, WorkState, WorkStatus};
 
 use super::finding::{Finding, FindingKind, list};
 

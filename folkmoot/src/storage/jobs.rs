@@ -10,15 +10,15 @@ use std::ops::Range;
 use std::time::Instant;
 
 use chat::ArchivePage;
+use chat::alerts::board::StoredLog;
+use chat::output::Barrier;
 use futures::FutureExt as _;
 use futures::channel::oneshot;
 use futures::future::{BoxFuture, ready};
 use group::service::{InitialConfig, Origin, Progress};
 use history::{DisplacedRead, Entries, LogRecord, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, Read};
-use member::Barrier;
-use member::board::StoredLog;
-use member::state::Outcome;
 use overlay::PeerId;
+use services::state::Outcome;
 use store::{Continuation, Erasure, Expired, Keep, Store};
 use tracing::warn;
 

@@ -28,13 +28,14 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use async_channel::Receiver;
+use chat::output::{ChatDiskAction, Flush};
 use election::Epoch;
 use futures::future::BoxFuture;
 use group::fitness::DiskSample;
 use group::service::Level;
 use group::{Displaced, Group};
 use history::Op;
-use member::{DiskAction, Flush};
+use member::DiskAction;
 use overlay::{Incarnation, PeerId};
 use store::{AuditReport, Batch, Erasure, Event, Keep, OpenError, Opened, Shortage, Store, Syncs, Unusable};
 use transport::runtime;
@@ -69,7 +70,7 @@ pub(crate) struct Storage {
     pending: Pending,
     /// The time at which the writes that nobody waits for are due, if there are any.
     flush_at: Option<Instant>,
-    /// When the last record that [delays an exit](chat::Record::delays_exit) was submitted, until it is written.
+    /// When the last record that [delays an exit](group::Record::delays_exit) was submitted, until it is written.
     vital_at: Option<Instant>,
     /// The last index that the disk has marked as confirmed.
     marked: u64,
@@ -123,6 +124,7 @@ impl Storage {
     /// Submits the write that the member asks for, or queues a job whose result goes back to it.
     pub(crate) fn carry_out(&mut self, action: DiskAction) {
         match action {
+            DiskAction::Chat(action) => self.carry_out_for_chat(action),
             DiskAction::Write(write) => {
                 // Some changes of the unconfirmed messages must not be overtaken by a write that enters another
                 // history.
@@ -145,12 +147,6 @@ impl Storage {
             }
             DiskAction::Forget(session, numbers) => self.pending.remove(session, numbers),
             DiskAction::Read(read) => self.push(Job::ReadForPeer(read)),
-            DiskAction::ReadLog { after } => self.push(Job::ReadLog(after)),
-            DiskAction::ReadArchive(peer, wanted) => self.push(Job::ReadArchive(peer, wanted)),
-            DiskAction::StoreArchive(page) => {
-                self.submit(Batch { archive: Some(page), ..Batch::default() });
-                self.push(Job::AwaitArchive { submitted: Instant::now() });
-            }
             DiskAction::ReadDisplaced(read) => self.push(Job::ReadDisplaced(read)),
             DiskAction::StoreInitialConfig(initial_config) => self.push(Job::SaveInitialConfig(initial_config)),
             DiskAction::StoreOrigin(origin) => self.push(Job::SaveOrigin(origin)),
@@ -179,32 +175,43 @@ impl Storage {
                 }
             }
             DiskAction::Quarantine => self.push(Job::Quarantine),
-            DiskAction::Flush(barrier) => match barrier.flush() {
-                Flush::WriteRecords => self.push(Job::WriteRecords(barrier)),
-                Flush::SyncMessages => {
-                    let flushed = self.flush();
-                    self.push(Job::SyncMessages { barrier, flushed });
-                }
-            },
             DiskAction::Probe => self.push(Job::Probe),
             DiskAction::MeasureLog => {
                 if let Some(keep) = self.keep {
                     self.push(Job::Measure(keep));
                 }
             }
-            DiskAction::Erase(eraser) => {
-                // A confirmed message may still be in the stored pool, until its removal there is flushed.
-                let flushed = self.flush();
-                self.push(Job::Erase { erasure: Erasure::new(eraser), flushed });
-            }
             DiskAction::Store(records) => {
-                let is_vital = records.iter().any(chat::Record::delays_exit);
+                let is_vital = records.iter().any(group::Record::delays_exit);
                 // Dropping the future cancels nothing. The records go with the next batch, so an empty one follows.
                 drop(self.store.save_records(records));
                 self.submit(Batch::default());
                 if is_vital {
                     self.vital_at = Some(Instant::now());
                 }
+            }
+        }
+    }
+
+    fn carry_out_for_chat(&mut self, action: ChatDiskAction) {
+        match action {
+            ChatDiskAction::ReadLog { after } => self.push(Job::ReadLog(after)),
+            ChatDiskAction::ReadArchive(peer, wanted) => self.push(Job::ReadArchive(peer, wanted)),
+            ChatDiskAction::StoreArchive(page) => {
+                self.submit(Batch { archive: Some(page), ..Batch::default() });
+                self.push(Job::AwaitArchive { submitted: Instant::now() });
+            }
+            ChatDiskAction::Flush(barrier) => match barrier.flush() {
+                Flush::WriteRecords => self.push(Job::WriteRecords(barrier)),
+                Flush::SyncMessages => {
+                    let flushed = self.flush();
+                    self.push(Job::SyncMessages { barrier, flushed });
+                }
+            },
+            ChatDiskAction::Erase(eraser) => {
+                // A confirmed message may still be in the stored pool, until its removal there is flushed.
+                let flushed = self.flush();
+                self.push(Job::Erase { erasure: Erasure::new(eraser), flushed });
             }
         }
     }

@@ -7,9 +7,9 @@
 //! A part that is only a convenience, like the recent messages on her screen, is left out with a warning if it cannot
 //! be read. A part on which safety depends fails the start.
 
-use chat::{Record, StoredAuthor};
+use chat::StoredAuthor;
 use group::service::{InitialConfig, Level};
-use group::{Recovered, Restored, layer};
+use group::{Record, Recovered, Restored, layer};
 use history::{Entry, Gaps, Index, LogRecord, MAX_MESSAGE_BYTES};
 use overlay::{Address, Incarnation, PeerId};
 use secure::Identity;

@@ -14,9 +14,9 @@ use std::time::{Duration, Instant};
 
 use async_channel::{Receiver, Sender};
 use bytes::{Buf as _, Bytes};
-use chat::{TAG_ANSWER, TAG_FILE_REQUEST, TAG_GUEST_COMMAND, TAG_STATE_REQUEST};
 use futures::channel::oneshot;
 use group::layer::header;
+use group::tags::{TAG_ANSWER, TAG_FILE_REQUEST, TAG_GUEST_COMMAND, TAG_STATE_REQUEST};
 use overlay::{Class, PeerId};
 use transport::{Batch, Mesh, runtime};
 
@@ -103,7 +103,7 @@ impl Exchange {
     pub(crate) fn send(&self, to: &[PeerId], tag: u16, parts: &[&[u8]]) {
         let header = header(tag);
         let parts: Vec<&[u8]> = [&[&header[..]], parts].concat();
-        if member::envelope_class(tag) == Class::Urgent {
+        if group::tags::envelope_class(tag) == Class::Urgent {
             return self.mesh.multicast_urgent(to, &parts.concat());
         }
         let mut batch = Batch::default();

@@ -148,8 +148,7 @@ fn setup(kind: Kind) -> Setup {
     let recovered = Recovered { witness: Some(Default::default()), ..Recovered::default() };
     let mut setup = Setup {
         recovered: Some(recovered),
-        serves_devices: true,
-        repairs_files: true,
+        chat: chat::Setup { serves_devices: true, repairs_files: true, ..chat::Setup::default() },
         audits: true,
         ..Setup::default()
     };

@@ -3,12 +3,14 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use chat::output::{ChatDiskAction, FileAction};
 use group::fitness::DiskSample;
-use group::layer::header;
+use group::layer::{OutgoingEnvelope, header};
 use group::{Event, Group, Now, Settings};
-use member::locks::{Request, Response};
-use member::{Answer, AppAction, DiskAction, FileAction, Member, NetAction, Output, Setup};
+use member::{Answer, AppAction, DiskAction, Member, NetAction, Output, Setup};
 use overlay::PeerId;
+use services::locks::{Request, Response};
+use services::output::{ServiceAction, ServiceAnswer};
 
 use crate::inboxes::{Inboxes, Input};
 
@@ -122,7 +124,9 @@ impl Driver {
             Input::Say(text) => {
                 self.member.say(self.id, text, None, now).expect("a settled group takes a lone message");
             }
-            Input::Write(number, operation) => self.member.ask_keyspace(number, Request::Write(*operation), now),
+            Input::Write(number, operation) => {
+                self.member.locks().ask_keyspace(number, Request::Write(*operation), now)
+            }
         }
     }
 
@@ -135,11 +139,12 @@ impl Driver {
                 Output::App(action) => carry_out_app(&action),
                 Output::News(news) => news.for_each(|event| self.note_event(&event)),
                 Output::Answer(_, answer) => {
-                    let is_written = matches!(answer, Answer::Keyspace(Ok(Response::Written(true))));
+                    let is_written =
+                        matches!(answer, Answer::Service(ServiceAnswer::Keyspace(Ok(Response::Written(true)))));
                     assert!(is_written, "a write has failed: {answer:?}");
                     self.tally.written += 1;
                 }
-                Output::Update(_) | Output::Membership(_) | Output::Observation(_) => {}
+                Output::Presence(_) | Output::Update(_) | Output::Membership(_) | Output::Observation(_) => {}
             }
         }
     }
@@ -149,7 +154,7 @@ impl Driver {
             NetAction::Send(to, message) => {
                 inboxes.send(self.id, &to, message.to_frame().expect("a small message fits a frame"));
             }
-            NetAction::SendEnvelope { to, tag, content } => {
+            NetAction::SendEnvelope(OutgoingEnvelope { to, tag, content }) => {
                 inboxes.send(self.id, &to, [&header(tag)[..], &content].concat());
             }
             // All members are linked from the start, and transfer nothing.
@@ -172,21 +177,18 @@ impl Driver {
             DiskAction::Probe | DiskAction::StoreWitness { is_urgent: true, .. } => {
                 inboxes.push(self.index, Input::Probed)
             }
-            DiskAction::Flush(barrier) => self.member.handle_flushed(barrier, true, now),
+            DiskAction::Chat(ChatDiskAction::Flush(barrier)) => self.member.handle_flushed(barrier, true, now),
             DiskAction::Read(_) => panic!("a disk that keeps nothing cannot serve {action:?}"),
             // No workload waits for these.
-            DiskAction::Keep(_)
+            DiskAction::Chat(_)
+            | DiskAction::Keep(_)
             | DiskAction::Forget(..)
             | DiskAction::Store(_)
-            | DiskAction::StoreArchive(_)
             | DiskAction::StoreOrigin(_)
             | DiskAction::StoreWitness { is_urgent: false, .. }
             | DiskAction::StoreObservers(_)
             | DiskAction::StoreUpgrade(_)
-            | DiskAction::Erase(_)
             | DiskAction::ReadDisplaced(_)
-            | DiskAction::ReadLog { .. }
-            | DiskAction::ReadArchive(..)
             | DiskAction::MeasureLog
             | DiskAction::Quarantine => {}
         }
@@ -202,9 +204,7 @@ impl Driver {
             | FileAction::Copy(..)
             | FileAction::Pin(_)
             | FileAction::Audit(_)
-            | FileAction::Delete(_)
-            | FileAction::WritePresence(_)
-            | FileAction::ReadPresence => {}
+            | FileAction::Delete(_) => {}
         }
     }
 
@@ -224,28 +224,15 @@ impl Driver {
 
 fn carry_out_app(action: &AppAction) {
     match action {
-        AppAction::State(task) => panic!("a disk that keeps nothing cannot serve {task:?}"),
+        AppAction::Service(ServiceAction::State(task)) => panic!("a disk that keeps nothing cannot serve {task:?}"),
         // No workload has users, pagers, guards or checks.
-        AppAction::User(..)
+        AppAction::Chat(_)
+        | AppAction::Service(_)
+        | AppAction::User(..)
         | AppAction::Direct(_)
         | AppAction::Delivery { .. }
-        | AppAction::Guests(_)
-        | AppAction::Rooms(_)
-        | AppAction::Replicating { .. }
-        | AppAction::Replicated { .. }
-        | AppAction::FindAuthor(..)
-        | AppAction::FindMessage(_)
-        | AppAction::Page(_)
-        | AppAction::CallsMissed
-        | AppAction::OwnCall(_)
-        | AppAction::Guard(_)
-        | AppAction::ExtendGuards(_)
-        | AppAction::Lock(..)
         | AppAction::Execute(_)
-        | AppAction::Check(_)
         | AppAction::ExamineHost
-        | AppAction::Submitted(..)
-        | AppAction::ReadIndex(..)
         | AppAction::AuditState => {}
     }
 }

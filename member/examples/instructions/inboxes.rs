@@ -3,8 +3,8 @@
 use std::collections::VecDeque;
 
 use bytes::Bytes;
-use keyspace::Operation;
 use overlay::{Address, PeerId, PeerInfo};
+use services::keyspace::Operation;
 
 pub(crate) enum Input {
     Reachable(Box<PeerInfo>),

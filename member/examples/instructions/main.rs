@@ -9,7 +9,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use bytes::Bytes;
-use keyspace::{Condition, Operation};
+use services::keyspace::{Condition, Operation};
 
 use crate::cluster::{Cluster, Kind};
 use crate::inboxes::Input;

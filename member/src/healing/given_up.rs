@@ -4,14 +4,13 @@
 //! member, even at one that it has just started again. That command must succeed although the group was quicker.
 
 use chat::Update;
-use group::layer::LayerInput;
+use group::layer::{self, LayerInput};
 use group::tags::TAG_HEALED;
 use group::{Group, Name};
 use history::HistoryId;
 use overlay::PeerId;
 use serde::{Deserialize, Serialize};
 
-use crate::envelope;
 use crate::output::{Outbox, Output};
 
 /// The most names that are remembered. One takeover gives up at most two sets of seven voters.
@@ -55,7 +54,7 @@ impl GivenUp {
         names.extend_from_slice(&news);
         names.drain(..names.len().saturating_sub(MAX_NAMES));
         let announcement = Announcement { record: Record { history, kept_through, names }, news };
-        envelope::send(group.partners(), TAG_HEALED, &announcement, outbox);
+        layer::send(group.partners(), TAG_HEALED, &announcement, outbox);
         self.adopt(announcement, outbox);
     }
 
@@ -64,9 +63,9 @@ impl GivenUp {
         if let LayerInput::Contact(peer) = input
             && let Some(record) = self.current(group)
         {
-            envelope::send(vec![*peer], TAG_HEALED, &Announcement { record: record.clone(), news: Vec::new() }, outbox);
+            layer::send(vec![*peer], TAG_HEALED, &Announcement { record: record.clone(), news: Vec::new() }, outbox);
         }
-        let Some((_, theirs)) = envelope::read::<Announcement>(input, TAG_HEALED) else { return false };
+        let Some((_, theirs)) = layer::read::<Announcement>(input, TAG_HEALED) else { return false };
         let is_later = match &self.record {
             // After a merge, the own record may be of a history that has lost, and whose number says nothing.
             Some(own) if own.history > theirs.record.history => self.current(group).is_none(),

@@ -25,6 +25,7 @@ use std::time::{Duration, Instant};
 
 use chat::Chat;
 use group::layer::LayerInput;
+use group::rpc::{Requester, Rpc};
 use group::tags::TAG_ROLL_CALL;
 use group::{Event, Group, Name, Now};
 use history::Lineage;
@@ -35,9 +36,8 @@ pub(crate) use self::given_up::GivenUp;
 use self::own_file::OwnFile;
 use self::roll_call::{Decision, Roll, RollCallReply, View};
 pub use self::start::{fallbacks, is_port_reserved, unneeded};
-use crate::output::{FileAction, NetAction, Observation, Outbox, Output};
+use crate::output::{NetAction, Observation, Outbox, Output, PresenceAction};
 pub use crate::presence::{ConfigPosition, Family, Found, PresenceFile};
-use crate::rpc::{Requester, Rpc};
 
 /// How long the files must allow a takeover before it begins. A group that has lost exactly half of its voters often
 /// removes them in the ordinary way meanwhile, and members that are killed together need only one takeover.
@@ -174,7 +174,7 @@ impl Healing {
     pub(crate) fn poll(&mut self, chat: &mut Chat, group: &mut Group, outbox: &mut Outbox, now: Now) -> bool {
         let Some(own) = &mut self.own else { return false };
         if own.update(chat, group, now.wall) {
-            outbox.push_back(Output::File(FileAction::WritePresence(Box::new(own.file().clone()))));
+            outbox.push_back(Output::Presence(PresenceAction::Write(Box::new(own.file().clone()))));
             return true;
         }
         while let Some(ended) = self.rpc.poll(now.instant) {
@@ -202,7 +202,7 @@ impl Healing {
             Stage::Pausing { until } if now.instant < *until => return false,
             Stage::Pausing { .. } => {
                 self.stage = Stage::Reading { since: now.instant };
-                outbox.push_back(Output::File(FileAction::ReadPresence));
+                outbox.push_back(Output::Presence(PresenceAction::ReadAll));
             }
             Stage::Calling(_) if !self.rpc.is_idle() => return false,
             Stage::Calling(call) => {

@@ -1,12 +1,11 @@
 //! Keeps a member's own presence file up to date.
 
-use chat::Chat;
+use chat::{Chat, holdback};
 use election::Epoch;
 use group::{Event, Group, LeftReason, Timestamp};
 use history::HistoryId;
 use overlay::{Address, PeerId};
 
-use crate::holdback;
 use crate::presence::{ConfigPosition, Family, PresenceFile};
 
 /// The most members whose addresses a file keeps. One that answers is enough to find the group again.

@@ -18,10 +18,10 @@ use group::layer::{self, LayerInput};
 use group::service::RunState;
 use group::{Group, Now, Timestamp};
 use history::{Entry, Index};
+use services::work::{STALL_AFTER, Streak, WorkStatus};
 
 use super::report::{IncidentText, verbatim};
 use super::runs;
-use crate::work::{STALL_AFTER, Streak, WorkStatus};
 
 /// The author in the keys of announcements about runs. A key includes an author, so all members use this made-up one.
 const OF_RUNS: Person = Person(*b"\xffruns\xff");

@@ -16,10 +16,9 @@ use std::time::{Duration, Instant};
 
 use group::service::RunKey;
 use group::{Group, Now};
+use services::once::{Alarm, Miss, MissedRun, Misses};
 
 use super::report::{IncidentText, verbatim};
-use crate::claims::{Alarm, Miss, Misses};
-use crate::verdict::MissedRun;
 
 /// How long a key stays free before its miss is confirmed. That covers late crons, and callers that sit out a restart.
 const MISSED_AFTER: Duration = Duration::from_secs(15);

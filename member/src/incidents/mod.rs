@@ -23,14 +23,14 @@ use chat::Chat;
 use group::layer::LayerInput;
 use group::service::RunState;
 use group::{Group, Now};
+use services::once::Claims;
+use services::work::Work;
 use tracing::warn;
 
 use self::announcer::Announcer;
 use self::misses::MissWatch;
 use self::report::IncidentText;
 use self::runs::RunWatch;
-use crate::claims::Claims;
-use crate::work::Work;
 
 /// The least time between two reviews.
 const INTERVAL: Duration = Duration::from_millis(500);

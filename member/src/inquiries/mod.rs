@@ -9,16 +9,16 @@ use std::time::{Duration, Instant};
 
 use group::delay::Delay;
 use group::layer::LayerInput;
+use group::rpc::{Ended, Requester, Rpc};
 use group::tags::TAG_INQUIRY;
 use group::{Event, Group, Name, Now, Timestamp};
 use overlay::PeerId;
 use serde::{Deserialize, Serialize};
+use services::work::{Work, shorten};
 
 use self::absentees::Absentees;
 use crate::output::{Answer, AppAction, Outbox, Output};
 use crate::reports::{ClockOffsets, HostAnswer, HostReport, PassedOver};
-use crate::rpc::{Ended, Requester, Rpc};
-use crate::work::{Work, shorten};
 
 /// The longest wait for a report. A host takes up to 2 s over it, and the shell waits for 7 s.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(4);

@@ -1,26 +1,25 @@
 //! The inputs and questions about alerts.
 
-use chat::{AlertError, Chat, HookId, Person, RoomName, Update};
-use group::{Event, Message, Name, Now};
+use chat::alerts::board::{Choice, Row, StoredLog, View};
+use chat::alerts::posting;
+use chat::output::ChatObservation;
+use chat::{AlertError, HookId, Person, RoomName, Update};
+use group::{Event, Message, Now};
 use history::MessageId;
 use overlay::PeerId;
 
 use super::Member;
-use crate::alerts::posting;
-use crate::board::{Choice, Row, StoredLog, View};
 #[cfg(doc)]
 use crate::output::{AppAction, DiskAction};
 use crate::output::{Observation, Output};
-use crate::people::People;
-use crate::reports::PagerOptions;
 
 impl Member {
-    /// Takes the answer to [`DiskAction::ReadLog`].
+    /// Takes the answer to [`ChatDiskAction::ReadLog`].
     pub fn handle_stored_log(&mut self, stored: StoredLog, now: Now) {
         self.board.handle_stored(stored, now.instant);
     }
 
-    /// Takes the answer to [`AppAction::FindMessage`], which is `None` if the disk does not have that message.
+    /// Takes the answer to [`ChatAction::FindMessage`], which is `None` if the disk does not have that message.
     pub fn handle_found(&mut self, id: MessageId, message: Option<&Message>) {
         self.people.handle_found(id, message);
     }
@@ -71,43 +70,12 @@ impl Member {
                 self.board.handle_message(message, annotation, chat, &self.group);
                 self.open_alerts(now).annotate(message, annotation);
             }
-            Output::Observation(Observation::Hidden(Event::Message(message))) => {
+            Output::Observation(Observation::Chat(ChatObservation::Hidden(Event::Message(message)))) => {
                 if let Some(annotation) = chat.annotation(message.id) {
                     self.board.handle_message(message, &annotation, chat, &self.group);
                 }
             }
             _ => {}
         }
-    }
-}
-
-/// How one member pages accounts.
-#[derive(Debug)]
-pub struct Paging<'a> {
-    people: &'a People,
-    chat: &'a Chat,
-}
-
-impl Member {
-    /// Returns how this member pages accounts.
-    pub fn paging(&self) -> Paging<'_> {
-        Paging { people: &self.people, chat: self.chat.get() }
-    }
-}
-
-impl Paging<'_> {
-    /// Returns how this member pages accounts, if it does.
-    pub fn options(&self) -> Option<&PagerOptions> {
-        self.people.pager_options.as_ref()
-    }
-
-    /// Returns the name of the fallback, if no account has it.
-    pub fn unknown_fallback(&self) -> Option<&Name> {
-        self.people.fallback().filter(|name| self.chat.guests().reserved(name.as_str()).is_none())
-    }
-
-    /// Returns the name of the fallback, if its account was removed.
-    pub fn removed_fallback(&self) -> Option<&Name> {
-        self.unknown_fallback().filter(|name| self.chat.guests().is_name_removed(name.as_str()))
     }
 }

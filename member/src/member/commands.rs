@@ -1,18 +1,18 @@
 //! What the application can tell a member to do. Each command goes to the part that carries it out.
 
 use bytes::Bytes;
-use chat::{Alert, AlertError, Annotation, FileId, Person};
+use chat::alerts::posting;
+use chat::output::ChatAnswer;
+use chat::{Alert, AlertError, Annotation, Person, identity};
 use group::service::{Level, StepDownError, Stoppability, VoterCount};
 use group::{Name, NameRefusal, Now, SayError};
 use history::MessageId;
-use keyspace::SessionId;
 use overlay::PeerId;
+use services::locks::LockCommands;
+use services::once::Runs;
 
 use super::Member;
 use super::parts::{Departure, Part as _};
-use crate::alerts::posting;
-use crate::identity;
-use crate::locks::{LockError, LockEvent, LockOptions, Request};
 use crate::operations::{Handover, Operation, Upgrade, VoterChange};
 use crate::output::{Answer, AppAction, Output};
 
@@ -40,7 +40,7 @@ impl Member {
         Ok(id)
     }
 
-    /// Takes an alert from its sender, and has it posted here or at another member. [`Answer::Alert`] follows
+    /// Takes an alert from its sender, and has it posted here or at another member. [`ChatAnswer::Alert`] follows
     /// within 9 s, and is `Ok` only if the message would survive the death of the member that posted it.
     pub fn deliver_alert(&mut self, request: u64, alert: Alert, now: Now) {
         self.alerts.deliver(request, alert, now.instant);
@@ -55,12 +55,6 @@ impl Member {
         posting::post(alert, receiver, &self.board.table, self.chat.get_mut(), &mut self.group, now)
     }
 
-    /// Has other members copy a file that the driver has stored for an upload. [`AppAction::Replicated`] follows with the
-    /// upload's number, unless that [ends](Self::end_upload) first.
-    pub fn replicate(&mut self, upload: u64, file: FileId, size: u64, now: Now) {
-        self.files.replicate(upload, file, size, &mut self.outbox, now.instant);
-    }
-
     /// Ends an upload, as [`chat::Chat::end_upload`] does, and asks for no more copies of its file.
     pub fn end_upload(&mut self, upload: u64, is_announced: bool, now: Now) {
         self.files.cancel(upload);
@@ -68,14 +62,15 @@ impl Member {
     }
 
     /// Revokes a guest's token, and takes down their files and waiting messages. Those of an account stay, unless this is
-    /// asked `with_files`. [`Answer::GuestRemoved`] follows.
+    /// asked `with_files`. [`ChatAnswer::GuestRemoved`] follows.
     pub fn remove_guest(&mut self, request: u64, guest: Person, with_files: bool, now: Now) {
         // A stranger who floods must be gone in one step, but the team still needs a former colleague's runbook.
         if with_files || !self.chat().guests().has_had_account(guest) {
             self.remove_guest_as(request, guest, self.group.name().clone(), now);
         } else {
             let receipt = self.chat_mut().shut_out(guest, now.instant);
-            self.outbox.push_back(Output::Answer(request, Answer::GuestRemoved { receipt, files: 0 }));
+            self.outbox
+                .push_back(Output::Answer(request, Answer::Chat(ChatAnswer::GuestRemoved { receipt, files: 0 })));
         }
     }
 
@@ -97,7 +92,17 @@ impl Member {
         self.group.rename(request, user, name, now);
     }
 
-    /// Asks for an [`AppAction::Guard`] as soon as this member holds the lease.
+    /// Returns the commands about once-keys.
+    pub fn runs(&mut self) -> Runs<'_> {
+        self.claims.runs(&mut self.group, &mut self.outbox)
+    }
+
+    /// Returns the commands about keys and named locks.
+    pub fn locks(&mut self) -> LockCommands<'_> {
+        LockCommands::new(self.locks.as_mut(), &mut self.group, &mut self.outbox)
+    }
+
+    /// Asks for a [`ServiceAction::Guard`] as soon as this member holds the lease.
     pub fn request_guard(&mut self) {
         self.guards.set_requested(true);
     }
@@ -117,8 +122,8 @@ impl Member {
         self.group.handle_stoppability(stoppability, now);
     }
 
-    /// Leaves this member without work, because its job has ended with success. [`Answer::RerunJob`] follows once a
-    /// person names it in a [step-down](Self::step_down).
+    /// Leaves this member without work, because its job has ended with success. [`ServiceAnswer::RerunJob`] follows
+    /// once a person names it in a [step-down](Self::step_down).
     pub fn finish_job(&mut self, request: u64) {
         self.work.finish_job(request);
     }
@@ -173,7 +178,7 @@ impl Member {
         Departure::poll(self, now);
     }
 
-    /// Appends an entry for the state machine once there is a quorum and room. [`AppAction::Submitted`] follows.
+    /// Appends an entry for the state machine once there is a quorum and room. [`ServiceAction::Submitted`] follows.
     pub fn submit(&mut self, request: u64, kind: u16, bytes: Bytes, now: Now) {
         self.requests.submit(request, kind, bytes, now.instant);
     }
@@ -183,54 +188,8 @@ impl Member {
         self.requests.retain_writes(is_wanted);
     }
 
-    /// Begins a linearizable read. [`AppAction::ReadIndex`] follows.
+    /// Begins a linearizable read. [`ServiceAction::ReadIndex`] follows.
     pub fn read(&mut self, request: u64, now: Now) {
         self.requests.read(request, &mut self.group, now);
-    }
-
-    /// Begins a request for the keyspace. [`Answer::Keyspace`] follows.
-    pub fn ask_keyspace(&mut self, number: u64, request: Request, now: Now) {
-        let locks = self.locks.as_mut().ok_or(LockError::Disabled);
-        if let Err(error) = locks.and_then(|locks| locks.ask(number, request, &mut self.group, now)) {
-            self.outbox.push_back(Output::Answer(number, Answer::Keyspace(Err(error))));
-        }
-    }
-
-    /// Asks for a named lock, of which [`AppAction::Lock`] tells from now on.
-    pub fn lock(&mut self, request: u64, name: &str, options: LockOptions, now: Now) {
-        let locks = self.locks.as_mut().ok_or(LockError::Disabled);
-        let terms = options.terms(name, self.group.name().as_str());
-        if let Err(error) = locks.and_then(|locks| locks.holds.add(request, terms?, options.if_held(), now.instant)) {
-            self.outbox.push_back(Output::App(AppAction::Lock(request, LockEvent::Failed(error))));
-        }
-    }
-
-    /// Continues the hold of a [handle](Self::lock_handle) whose request was abandoned or has ended with this member's
-    /// last process. It is granted again, with the same token, once the leader has renewed it.
-    pub fn resume_lock(&mut self, request: u64, handle: SessionId, now: Now) {
-        let locks = self.locks.as_mut().ok_or(LockError::Disabled);
-        if let Err(error) = locks.and_then(|locks| locks.holds.resume(request, handle, now.instant)) {
-            self.outbox.push_back(Output::App(AppAction::Lock(request, LockEvent::Failed(error))));
-        }
-    }
-
-    /// Releases such a hold, whose work has stopped. [`LockEvent::Released`] follows.
-    pub fn release_earlier_lock(&mut self, request: u64, handle: SessionId, now: Now) {
-        // Only its own member can tell that nobody is using a handle.
-        let session = self.keyspace().and_then(|image| image.keyspace.session(handle));
-        let is_own = session.is_none_or(|session| session.terms.member == self.group.name().as_str());
-        match &mut self.locks {
-            Some(locks) if is_own => locks.holds.release_earlier(request, handle, &mut self.outbox, now.instant),
-            _ => self.outbox.push_back(Output::App(AppAction::Lock(request, LockEvent::Released(false)))),
-        }
-    }
-
-    /// Releases a named lock, or stops waiting for it. Unless its work `has_stopped`, it is left to expire.
-    pub fn unlock(&mut self, request: u64, has_stopped: bool, now: Now) {
-        match &mut self.locks {
-            Some(locks) if has_stopped => locks.holds.release(request, &mut self.outbox, now.instant),
-            Some(locks) => locks.holds.abandon(request),
-            None => {}
-        }
     }
 }

@@ -2,57 +2,49 @@
 
 mod alerts;
 mod commands;
-mod files;
-mod holes;
 mod parts;
 mod people;
 mod polling;
 mod private;
 mod reports;
 mod rooms;
-mod runs;
 mod storage;
 mod takeovers;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 use std::time::Instant;
 
-use chat::{Chat, SecretTag};
+use chat::alerts::Alerts;
+use chat::alerts::board::Board;
+use chat::backfill::Backfill;
+use chat::durability::Durability;
+use chat::files::Files;
+use chat::identity::{self, Removable};
+use chat::layer::{ChatLayer, Edits, Erasure, authors};
+use chat::people::own_mail::OwnMail;
+use chat::people::{People, Removals};
+use chat::{Chat, Reading, SecretTag, holdback};
 use group::{Group, Name, Now, Settings};
 use history::Ballot;
-use keyspace::{SessionId, Terms};
 use overlay::PeerId;
+use services::guards::{Guards, LeaseState};
+use services::keyspace::{SessionId, Terms};
+use services::locks::{LockStatus, Locks};
+use services::machine::Choice;
+use services::once::{Claims, MissedRun};
+use services::state::{Image, Replica, Requests};
+use services::work::{CheckRun, Failure, Work, WorkStatus};
 
-use crate::alerts::Alerts;
 use crate::audits::Audits;
-use crate::authors;
-use crate::backfill::Backfill;
-use crate::board::Board;
-use crate::chat_layer::{ChatLayer, Reading};
-use crate::claims::Claims;
-use crate::durability::Durability;
-use crate::edits::Edits;
 use crate::embargo::Embargo;
-use crate::erasure::Erasure;
-use crate::files::Files;
-use crate::guards::{Guards, LeaseState};
 use crate::healing::Healing;
-use crate::holdback;
-use crate::identity::{self, Removable};
 use crate::incidents::{Incidents, RunCounts};
 use crate::inquiries::Inquiries;
-use crate::locks::{LockStatus, Locks};
-use crate::machine::Choice;
 use crate::operations::Operations;
-use crate::output::Outbox;
-use crate::own_mail::OwnMail;
-use crate::people::People;
-use crate::removals::Removals;
+use crate::output::Output;
 use crate::retention::Retention;
 use crate::setup::Setup;
-use crate::state::{Image, Replica, Requests};
 use crate::takeovers::Takeovers;
-use crate::work::{CheckRun, Failure, Work, WorkStatus};
 
 /// One member: a [`Group`] with the chat, its work, the lease's guards, claims, replicated state and retention above it.
 ///
@@ -95,7 +87,7 @@ pub struct Member {
     removals: Removals,
     retention: Option<Retention>,
     embargo: Embargo,
-    outbox: Outbox,
+    outbox: VecDeque<Output>,
 }
 
 impl Member {
@@ -107,20 +99,20 @@ impl Member {
         let machine = setup.machine();
         let has_keyspace = setup.keyspace.is_some();
         setup.service.has_keyspace = has_keyspace;
-        let files = Files::new(me, has_disk, &setup, seed);
-        let claims = Claims::new(seed, &setup.records, &settings.name);
-        let mut outbox = Outbox::new();
-        let board = Board::new(&setup.records, settings.disk.as_ref(), setup.pages(), &mut outbox);
-        let mut chat = Chat::new(me, setup.records.clone(), now.instant);
-        let people = People::new(&settings, &setup, &chat, &mut outbox, now);
-        chat.set_file_limits(setup.files);
+        let files = Files::new(me, has_disk, &setup.chat, seed);
+        let claims = Claims::new(seed, &setup.chat.records, &settings.name);
+        let mut outbox = VecDeque::new();
+        let board = Board::new(&setup.chat.records, settings.disk.as_ref(), setup.chat.pages(), &mut outbox);
+        let mut chat = Chat::new(me, setup.chat.records.clone(), now.instant);
+        let people = People::new(&settings, &setup.chat, &chat, &mut outbox, now);
+        chat.set_file_limits(setup.chat.files);
         authors::restore(setup.authors, &mut chat);
         let work = Work::new(setup.work, seed, machine, setup.service.stopping, now.instant);
         let mut group = Group::with_service(settings, setup.service, now);
         if setup.is_headless {
             group.announce_headless();
         }
-        if matches!(setup.reading, Reading::Later | Reading::AtTerminal) {
+        if matches!(setup.chat.reading, Reading::Later | Reading::AtTerminal) {
             group.defer_receipts();
         }
         if let Some(recovered) = setup.recovered {
@@ -132,7 +124,7 @@ impl Member {
         Self {
             incidents: Incidents::new(setup.announces, &group, now.instant),
             group,
-            chat: ChatLayer::new(chat, setup.reading),
+            chat: ChatLayer::new(chat, setup.chat.reading),
             people,
             own_mail: has_disk.then(OwnMail::default),
             peers_with_accounts: BTreeSet::new(),
@@ -190,13 +182,13 @@ impl Member {
         self.guards.handle_dropped(ballot, &mut self.group, &mut self.outbox, now);
     }
 
-    /// Takes the result of an [`AppAction::Check`](crate::AppAction::Check), with a few words about a failure, which
-    /// all members get to see.
+    /// Takes the result of an [`ServiceAction::Check`](crate::AppAction::Check), with a few words about a failure,
+    /// which all members get to see.
     pub fn handle_check(&mut self, run: CheckRun, result: Result<(), String>, now: Now) {
         self.work.handle_check(run, result, now.instant);
     }
 
-    /// Takes the answer to [`AppAction::FindAuthor`](crate::AppAction::FindAuthor), which is `None` if this member
+    /// Takes the answer to [`ChatAction::FindAuthor`](crate::AppAction::FindAuthor), which is `None` if this member
     /// cannot read that message.
     pub fn handle_author(&mut self, request: u64, author: Option<PeerId>, now: Now) {
         self.removals.handle_author(request, author, self.chat.get_mut(), &mut self.outbox, now.instant);
@@ -232,9 +224,14 @@ impl Member {
         LockStatus::of(self.keyspace(), &self.work, &self.group)
     }
 
-    /// Returns the handle with which a granted lock can be [resumed](Self::resume_lock), and its terms.
+    /// Returns the handle with which a granted lock can be resumed, and its terms.
     pub fn lock_handle(&self, request: u64) -> Option<(SessionId, &Terms)> {
         self.locks.as_ref()?.holds.granted(request)
+    }
+
+    /// Returns the runs that no host has started, as far as this member knows.
+    pub fn missed_runs(&self, now: Now) -> Vec<MissedRun> {
+        self.claims.misses.list(&self.group, now)
     }
 
     /// Returns how many of the group's runs have gone wrong since this member started.

@@ -12,33 +12,31 @@
 
 use std::time::Instant;
 
+use chat::alerts::Alerts;
+use chat::alerts::board::Board;
+use chat::backfill::Backfill;
+use chat::durability::Durability;
+use chat::files::Files;
+use chat::layer::{ChatLayer, Edits, Erasure};
+use chat::people::People;
+use chat::people::own_mail::{self, OwnMail};
 use group::Now;
 use group::layer::LayerInput;
 use history::Earliest as _;
+use services::guards::Guards;
+use services::locks::Locks;
+use services::machine::Choice;
+use services::once::Claims;
+use services::state::{Replica, Requests};
+use services::work::Work;
 
 use super::Member;
-use crate::alerts::Alerts;
-use crate::backfill::Backfill;
-use crate::board::Board;
-use crate::chat_layer::ChatLayer;
-use crate::claims::Claims;
-use crate::durability::Durability;
-use crate::edits::Edits;
-use crate::erasure::Erasure;
-use crate::files::Files;
-use crate::guards::Guards;
 use crate::healing::Healing;
 use crate::incidents::Incidents;
 use crate::inquiries::Inquiries;
-use crate::locks::Locks;
-use crate::machine::Choice;
 use crate::operations::Operations;
 use crate::output::{DiskAction, Output};
-use crate::own_mail::{self, OwnMail};
-use crate::people::People;
-use crate::state::{Replica, Requests};
 use crate::takeovers::Takeovers;
-use crate::work::Work;
 
 /// Runs a block once for each part, in polling order. In the block, `$part` names the type of that part.
 ///
@@ -48,30 +46,30 @@ macro_rules! for_each_part {
     ($part:ident, $body:block) => {
         $crate::member::parts::for_each_part!($part, $body, [
             // Retracted text goes first, so that no other part sends or stores it.
-            crate::erasure::Erasure,
-            crate::chat_layer::ChatLayer,
+            chat::layer::Erasure,
+            chat::layer::ChatLayer,
             // A member that must not work gives up the lease here, before the guards look at it.
-            crate::work::Work,
+            services::work::Work,
             // The guards follow the lease before any part that may take long.
-            crate::guards::Guards,
-            crate::machine::Choice,
-            crate::state::Replica,
-            crate::state::Requests,
-            crate::claims::Claims,
+            services::guards::Guards,
+            services::machine::Choice,
+            services::state::Replica,
+            services::state::Requests,
+            services::once::Claims,
             crate::incidents::Incidents,
-            crate::alerts::Alerts,
-            crate::edits::Edits,
+            chat::alerts::Alerts,
+            chat::layer::Edits,
             // The operations ask it whether this member is current, so it comes before them.
-            crate::backfill::Backfill,
+            chat::backfill::Backfill,
             crate::operations::Operations,
             crate::takeovers::Takeovers,
             crate::healing::Healing,
-            crate::files::Files,
-            crate::board::Board,
-            crate::own_mail::OwnMail,
-            crate::people::People,
+            chat::files::Files,
+            chat::alerts::board::Board,
+            chat::people::own_mail::OwnMail,
+            chat::people::People,
             // This judges what is stored, so it follows every part that has records or messages to store.
-            crate::durability::Durability,
+            chat::durability::Durability,
             crate::inquiries::Inquiries,
             crate::member::parts::Departure,
             crate::member::parts::Housekeeping

@@ -1,14 +1,14 @@
 //! The commands and questions about people: accounts, moderators, devices and pages.
 
+use chat::call::CallId;
+use chat::identity::Removable;
+use chat::people::{Context, Devices, People};
+use chat::personal::Report;
 use chat::{Account, AccountError, BrowserKind, Confirmation, Person, Receipt, Token};
 use group::{Name, Now};
 use overlay::PeerId;
 
 use super::Member;
-use crate::call::CallId;
-use crate::identity::Removable;
-use crate::people::{Context, People};
-use crate::personal::{Changes, Device, Report};
 
 impl Member {
     /// Adds an account, as [`chat::Chat::add_account`] does. It cannot have the name of an absent member either.
@@ -109,20 +109,9 @@ impl Member {
         self.removals.begin(request, guest, by, self.chat.get_mut(), &mut self.outbox, now.instant);
     }
 
-    /// Notes that a guest's device has connected. While a sharing one stays, this member takes the guest from any home
-    /// that is unreachable or has no device, and the driver must then admit them as a user.
-    pub fn connect_device(&mut self, person: Person, device: Device) {
-        self.people.devices.connect(person, device);
-    }
-
-    /// Notes that such a device has gone.
-    pub fn disconnect_device(&mut self, person: Person, device: Device) {
-        self.people.devices.disconnect(person, device);
-    }
-
-    /// Finds out where the guest of a new, sharing device belongs. [`Answer::Placed`](crate::Answer::Placed) follows.
-    pub fn place_guest(&mut self, request: u64, person: Person, now: Now) {
-        self.people.devices.place(request, person, now.instant);
+    /// Returns the guests' devices that are connected here.
+    pub fn devices(&mut self) -> &mut Devices {
+        &mut self.people.devices
     }
 
     /// Takes a report from a guest's device, which may be connected to another member.
@@ -130,23 +119,18 @@ impl Member {
         self.with_people(now, |people, cx| people.handle_report(person, report, cx));
     }
 
-    /// Takes the outcome of an [`AppAction::Page`](crate::AppAction::Page).
+    /// Takes the outcome of an [`ChatAction::Page`](crate::AppAction::Page).
     pub fn handle_paged(&mut self, call: CallId, has_succeeded: bool, now: Now) {
         self.with_people(now, |people, cx| people.handle_paged(call, has_succeeded, cx));
     }
 
-    /// Returns the changes of a guest's record after a version, unless this member has no copy or their token is revoked.
-    pub fn record_changes(&self, person: Person, after: u64) -> Option<Changes> {
-        self.chat().guests().get(person).and_then(|_| self.people.devices.changes(person, after))
-    }
-
-    /// Returns the used part of [`Capacity::Unread`](chat::Capacity::Unread).
-    pub fn unread_usage(&self) -> f64 {
-        self.people.devices.usage()
-    }
-
     pub(super) fn with_people<T>(&mut self, now: Now, act: impl FnOnce(&mut People, &mut Context<'_>) -> T) -> T {
+        let (people, mut cx) = self.people_with_context(now);
+        act(people, &mut cx)
+    }
+
+    pub(super) fn people_with_context(&mut self, now: Now) -> (&mut People, Context<'_>) {
         let Self { people, board, chat, group, outbox, peers_with_accounts: peers, .. } = self;
-        act(people, &mut Context { chat: chat.get_mut(), group, board, outbox, peers, now })
+        (people, Context { chat: chat.get_mut(), group, board, outbox, peers, now })
     }
 }

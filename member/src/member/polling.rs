@@ -9,13 +9,15 @@
 
 use std::time::Instant;
 
+use chat::output::ChatAction;
+use chat::people::People;
 use group::Now;
 use group::layer::LayerInput;
 use history::Earliest as _;
 
 use super::Member;
 use super::parts::{Part, for_each_part};
-use crate::output::{DiskAction, Output};
+use crate::output::{AppAction, DiskAction, NetAction, Output};
 
 impl Member {
     /// Returns the next thing to do.
@@ -41,7 +43,7 @@ impl Member {
             }
             let mut output = self.outbox.pop_front()?;
             self.follow_alerts(&mut output, now);
-            self.with_people(now, |people, cx| people.observe(&output, cx));
+            self.show_to_people(&output, now);
             if let Some(output) = self.embargo.filter(output, &self.group) {
                 return Some(output);
             }
@@ -71,6 +73,16 @@ impl Member {
             }
         });
         !self.outbox.is_empty()
+    }
+
+    /// Shows an output to the part that pages people, which thus sees exactly the messages that readers do.
+    fn show_to_people(&mut self, output: &Output, now: Now) {
+        match output {
+            Output::Update(update) => self.with_people(now, |people, cx| people.handle_update(update, cx)),
+            Output::News(news) => self.with_people(now, |people, cx| people.handle_news(news, cx)),
+            Output::App(AppAction::Chat(ChatAction::Guests(_))) => self.with_people(now, People::review_records),
+            _ => {}
+        }
     }
 
     /// Takes the first step of the polling order that has work. Returns true if another step may have some by now.
@@ -165,7 +177,14 @@ impl Member {
                 return;
             }
         });
-        // The chat comes last, because it passes on to the driver whatever it does not take itself.
-        self.chat.handle_input(input, &mut self.outbox, now);
+        let is_taken = self.chat.handle_input(&input, now);
+        // The driver transfers files and snapshots by itself, so it gets the envelopes that no part has taken.
+        let action = match input {
+            LayerInput::Contact(peer) => NetAction::Contact(peer),
+            LayerInput::Lost(peer) => NetAction::Lost(peer),
+            LayerInput::Envelope(from, tag, content) if !is_taken => NetAction::TakeEnvelope { from, tag, content },
+            _ => return,
+        };
+        self.outbox.push_back(Output::Net(action));
     }
 }

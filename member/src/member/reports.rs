@@ -3,16 +3,16 @@
 use std::time::Duration;
 
 use group::{Group, Now};
+use services::read_barrier::ReadBarrier;
+use services::work::Work;
 
 use super::Member;
-use crate::catch_up::ReadBarrier;
 use crate::inquiries::Inquiries;
 use crate::operations::{Operation, Operations};
 #[cfg(doc)]
 use crate::output::AppAction;
 use crate::output::{Answer, Outbox, Output};
 use crate::reports::HostReport;
-use crate::work::Work;
 
 /// The longest wait for the proof that a member is current.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(5);

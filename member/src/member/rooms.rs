@@ -1,5 +1,6 @@
 //! The commands about rooms and edits.
 
+use chat::output::ChatAnswer;
 use chat::{Annotation, Person, Receipt, Room, RoomChange, RoomError};
 use group::{Message, Name, Now};
 use overlay::PeerId;
@@ -25,7 +26,7 @@ impl Member {
     }
 
     /// Gives a new `body` to a message, which is the latest [version](chat::Chat::versions) that the driver has found.
-    /// [`Answer::Edited`] follows within 5 s.
+    /// [`ChatAnswer::Edited`] follows within 5 s.
     pub fn edit(
         &mut self,
         request: u64,
@@ -42,7 +43,7 @@ impl Member {
         // The chat's actions go out before the group's, so the fact about a correction precedes it.
         match chat.get_mut().begin_edit(Person::of(author), message, annotation, body, send, now.instant) {
             Ok(correction) => edits.watch(Some(request), correction, durability, now.instant),
-            Err(error) => outbox.push_back(Output::Answer(request, Answer::Edited(Err(error)))),
+            Err(error) => outbox.push_back(Output::Answer(request, Answer::Chat(ChatAnswer::Edited(Err(error))))),
         }
     }
 }

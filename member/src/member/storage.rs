@@ -1,19 +1,22 @@
 //! The inputs from the disk and the state machine, and the verdict on what the disk has stored.
 
-use chat::Receipt;
+use std::collections::VecDeque;
+
+use chat::backfill::Holes;
+use chat::durability::Durability;
+use chat::files::FileCopies;
+use chat::output::Barrier;
+use chat::{ArchivePage, FileId};
 use group::Now;
 use group::fitness::DiskSample;
 use group::service::Position;
-use history::{MessageId, Read};
+use history::Read;
 use overlay::PeerId;
+use services::state::{Image, Outcome, Replica, Snapshot};
 
 use super::Member;
-use crate::barrier::Barrier;
-use crate::durability::{Change, Durability};
-use crate::output::Outbox;
 #[cfg(doc)]
-use crate::output::{Answer, AppAction, DiskAction};
-use crate::state::{Image, Outcome, Replica, Snapshot};
+use crate::output::DiskAction;
 
 impl Member {
     /// Notes that all writes up to this ticket would survive a crash.
@@ -44,7 +47,7 @@ impl Member {
         is_news
     }
 
-    /// Takes the outcome of the last [`AppAction::State`].
+    /// Takes the outcome of the last [`ServiceAction::State`].
     pub fn handle_outcome(&mut self, mut outcome: Outcome, now: Now) {
         if let Outcome::Stopped(reason) = outcome {
             return self.group.handle_machine_fault(reason, now);
@@ -52,7 +55,7 @@ impl Member {
         let Self { group, replica: Some(replica), locks, outbox, .. } = self else { return };
         let Some(locks) = locks else { return replica.handle_outcome(outcome, group, outbox, now) };
         locks.handle_outcome(&mut outcome, group);
-        let mut tasks = Outbox::new();
+        let mut tasks = VecDeque::new();
         replica.handle_outcome(outcome, group, &mut tasks, now);
         locks.run_tasks(tasks, replica, group, outbox, now);
     }
@@ -97,7 +100,7 @@ impl Member {
         }
     }
 
-    /// Notes that the disk has carried out the last [`DiskAction::Erase`], or that this has failed.
+    /// Notes that the disk has carried out the last [`ChatDiskAction::Erase`], or that this has failed.
     pub fn handle_erased(&mut self, is_done: bool, now: Now) {
         self.erasure.handle_erased(is_done, now.instant);
     }
@@ -107,12 +110,46 @@ impl Member {
         self.erasure.is_unfinished()
     }
 
-    /// Waits until a message would survive the death of this member. [`Answer::MessageSettled`] follows.
-    pub fn settle_message(&mut self, request: u64, message: MessageId, now: Now) {
-        self.durability.watch_said(request, message, now.instant);
+    /// Takes the answer to [`ChatDiskAction::ReadArchive`], which is `None` if the disk lacks those indexes or has
+    /// failed.
+    pub fn handle_archive_read(&mut self, peer: PeerId, page: Option<ArchivePage>) {
+        self.backfill.handle_read(peer, page);
     }
 
-    /// Takes the barrier of a [`DiskAction::Flush`] back. `is_stored` is false if the disk has failed to get that far.
+    /// Notes that the page of the last [`ChatDiskAction::StoreArchive`] is written.
+    pub fn handle_archive_stored(&mut self, now: Now) {
+        self.backfill.handle_stored();
+        // Under a limit in bytes, the next page waits for the new size.
+        if let Some(retention) = &mut self.retention {
+            retention.hasten(now.instant);
+        }
+    }
+
+    /// Takes the answer to [`FileAction::List`]: the id and size of each file.
+    pub fn handle_files(&mut self, files: Vec<(FileId, u64)>) {
+        if let Some(audits) = &mut self.audits {
+            audits.handle_list(&files);
+        }
+        self.files.handle_list(files, self.chat.get());
+    }
+
+    /// Returns the inputs and questions about the copies of files.
+    pub fn file_copies(&mut self) -> FileCopies<'_> {
+        self.files.copies(self.chat.get(), &self.group, &mut self.outbox)
+    }
+
+    /// Returns what this member's history is yet to fetch.
+    pub fn holes(&self) -> Holes<'_> {
+        self.backfill.holes(&self.group)
+    }
+
+    /// Returns the means to wait until a message or a change is stored.
+    pub fn durability(&mut self) -> &mut Durability {
+        &mut self.durability
+    }
+
+    /// Takes the barrier of a [`ChatDiskAction::Flush`] back. `is_stored` is false if the disk has failed to get that
+    /// far.
     pub fn handle_flushed(&mut self, barrier: Barrier, is_stored: bool, now: Now) {
         match barrier {
             Barrier::Message { ticket } | Barrier::Change { ticket } => {
@@ -121,31 +158,5 @@ impl Member {
             Barrier::Receipt { sender, id } => self.chat.handle_kept(sender, id, is_stored, &mut self.group),
             Barrier::Devices => self.with_people(now, |people, cx| people.handle_synced(is_stored, cx)),
         }
-    }
-}
-
-/// The changes beside the log, such as rooms and accounts, whose callers wait until a disk has them.
-#[derive(Debug)]
-pub struct Changes<'a> {
-    durability: &'a mut Durability,
-}
-
-impl Member {
-    /// Returns the means to wait until changes are stored.
-    pub fn changes(&mut self) -> Changes<'_> {
-        Changes { durability: &mut self.durability }
-    }
-}
-
-impl Changes<'_> {
-    /// Waits for changes of the chat to be stored, and a moment for them to spread. Without receipts, it judges all changes
-    /// so far. [`Answer::Settled`] follows.
-    pub fn settle(&mut self, request: u64, receipts: Vec<Receipt>, now: Now) {
-        self.durability.watch_change(request, Change::Shared(receipts), now.instant);
-    }
-
-    /// Does the same for the records that no other member gets.
-    pub fn settle_locally(&mut self, request: u64, now: Now) {
-        self.durability.watch_change(request, Change::Local, now.instant);
     }
 }

@@ -29,7 +29,7 @@ impl Member {
         LostVoters { takeovers: &mut self.takeovers, given_up, chat: self.chat.get_mut(), group: &mut self.group }
     }
 
-    /// Takes the answer to [`FileAction::ReadPresence`](crate::FileAction::ReadPresence): the presence files of all
+    /// Takes the answer to [`PresenceAction::ReadAll`](crate::PresenceAction::ReadAll): the presence files of all
     /// members with this group's name, or `None` if any could not be read.
     pub fn handle_presence(&mut self, found: Option<Vec<Found>>, now: Now) {
         self.healing.handle_files(found, &mut self.group, &mut self.outbox, now);

@@ -5,8 +5,7 @@ use std::time::{Duration, Instant};
 use group::service::StepDownError;
 use group::{Group, Leader, Name};
 use overlay::PeerId;
-
-use crate::work::Work;
+use services::work::Work;
 
 /// The longest wait for a successor, once the lease is released.
 const SUCCESSION_TIMEOUT: Duration = Duration::from_secs(5);

@@ -6,15 +6,15 @@ mod voters;
 
 use std::time::Instant;
 
+use chat::backfill::Backfill;
 use group::{Group, Now};
+use services::read_barrier::ReadBarrier;
+use services::work::Work;
 
 pub(crate) use self::handover::Handover;
 pub(crate) use self::upgrade::Upgrade;
 pub(crate) use self::voters::{VoterChange, has_passed};
-use crate::backfill::Backfill;
-use crate::catch_up::ReadBarrier;
 use crate::output::{Answer, Outbox, Output};
-use crate::work::Work;
 
 /// The operations under way, each with the number of its request. Each ends by a deadline.
 #[derive(Clone, Debug, Default)]
@@ -49,7 +49,7 @@ impl Operations {
         let mut has_worked = false;
         self.0.retain_mut(|(request, operation)| {
             let verdict = match operation {
-                Operation::CatchUp(wait) => wait.poll_whole(backfill, group, now.instant).map(Answer::CaughtUp),
+                Operation::CatchUp(wait) => poll_catch_up(wait, backfill, group, now.instant).map(Answer::CaughtUp),
                 Operation::Handover(handover) => handover.poll(work, group, now.instant).map(Answer::HandedOver),
                 Operation::Upgrade(upgrade) => upgrade.verdict(group, now.instant).map(Answer::Upgraded),
                 Operation::Voters(change) => {
@@ -74,4 +74,13 @@ impl Operations {
         });
         deadlines.min()
     }
+}
+
+/// Returns the verdict of a barrier, but the member must also have the older messages that the others offer.
+fn poll_catch_up(barrier: &mut ReadBarrier, backfill: &Backfill, group: &Group, now: Instant) -> Option<Option<u64>> {
+    let verdict = barrier.poll(group, now)?;
+    if backfill.holes(group).backfill().is_empty() {
+        return Some(verdict);
+    }
+    if barrier.deadline <= now { Some(None) } else { None }
 }

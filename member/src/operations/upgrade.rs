@@ -4,8 +4,7 @@ use std::time::Instant;
 
 use group::service::{Level, UpgradeError};
 use group::{Group, Now};
-
-use crate::claims::confirm_timeout;
+use services::once::confirm_timeout;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Upgrade {

@@ -12,8 +12,7 @@ use std::time::{Duration, Instant};
 use group::service::{VoterCount, VotersError};
 use group::{Group, Now};
 use history::MessageId;
-
-use crate::claims::confirm_timeout;
+use services::once::confirm_timeout;
 
 /// How long members that have just started get to report, before a change is refused because of them.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(3);

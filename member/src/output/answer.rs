@@ -7,27 +7,26 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use chat::{AlertError, EditError, Receipt};
-use group::service::{Level, StepDownError, Unready, UpgradeError, VotersError};
+use chat::output::ChatAnswer;
+use group::service::{Level, StepDownError, UpgradeError, VotersError};
 use group::{
     AllowError, CalcError, Leader, LeaderError, Members, Name, ProposalState, ProposeError, RemoveError, RequestError,
     UserRefusal, VoteError,
 };
 use history::MessageId;
 use overlay::PeerId;
+use services::output::ServiceAnswer;
 
 use crate::lost::{GiveUpError, TakenOver};
-use crate::reports::{ClockOffsets, FileCount, HostAnswer, NotStored, PassedOver, Settlement};
-use crate::response::{LockError, Response};
-use crate::verdict::{ClaimError, RunList, Verdict};
-use crate::whereabouts::Whereabouts;
-
-/// The number that the driver has given to a request.
-pub type RequestNumber = u64;
+use crate::reports::{ClockOffsets, HostAnswer, PassedOver};
 
 /// The end of a request. Each method that takes a request's number says which variant follows.
 #[derive(Clone, Debug)]
 pub enum Answer {
+    /// The end of a request to the chat.
+    Chat(ChatAnswer),
+    /// The end of a request to the services.
+    Service(ServiceAnswer),
     /// The leader's [list of members](group::Group::request_members).
     Members(Result<Members, LeaderError>),
     /// The outcome of a request for [another name](crate::Member::rename).
@@ -44,36 +43,6 @@ pub enum Answer {
     Proposed(Result<MessageId, ProposeError>),
     /// The state of a proposal, once a [vote](group::Group::vote) on it is confirmed.
     Voted(Result<ProposalState, VoteError>),
-    /// The outcome of a [claim](crate::Member::claim).
-    Claimed(Result<Verdict, ClaimError>),
-    /// The group has confirmed the [end of a run](crate::Member::end_run).
-    RunEnded,
-    /// The [list of runs](crate::Member::list_runs).
-    Runs(Result<RunList, ClaimError>),
-    /// A person wants this member's [finished job](crate::Member::finish_job) to run again.
-    RerunJob,
-    /// The answer to a [request for the keyspace](crate::Member::ask_keyspace).
-    Keyspace(Result<Response, LockError>),
-    /// The answer for the sender of an [alert](crate::Member::deliver_alert).
-    Alert(Result<(), AlertError>),
-    /// The outcome of an [edit](crate::Member::edit): the correction, and the receipt for what it has replaced.
-    Edited(Result<(MessageId, Option<Receipt>), EditError>),
-    /// A guest is [removed](crate::Member::remove_guest).
-    GuestRemoved {
-        /// The receipt for that change.
-        receipt: Receipt,
-        /// The number of files that went with them.
-        files: usize,
-    },
-    /// A guest is [placed](crate::Member::place_guest).
-    Placed {
-        /// True if the driver must take them, and false if their home stays.
-        is_here: bool,
-    },
-    /// The verdict on a change (`Changes::settle`).
-    Settled(Settlement),
-    /// The verdict on a [message](crate::Member::settle_message).
-    MessageSettled(Result<(), NotStored>),
     /// The verdict on a [change of the voters](crate::Member::set_voters).
     VotersChanged(Result<(), VotersError>),
     /// The verdict on an [upgrade](crate::Member::upgrade_to).
@@ -92,10 +61,4 @@ pub enum Answer {
     HostsAnswered(BTreeMap<Name, HostAnswer>),
     /// The answer to `Reports::explain_lead`.
     LeadExplained(Option<PassedOver>),
-    /// The number of missing files (`FileCopies::count_missing`), unless the member has not learnt of them yet.
-    FilesCounted(Option<FileCount>),
-    /// What the other members know of some files (`FileCopies::search`).
-    FilesSearched(Box<Whereabouts>),
-    /// The verdict on this member's readiness (`FileCopies::check_readiness`).
-    Readiness(Result<(), Unready>),
 }

@@ -6,29 +6,25 @@
 
 use std::ops::Range;
 
-use chat::{ArchivePage, Eraser, Record};
+use chat::output::ChatDiskAction;
+use group::Record;
 use group::service::{InitialConfig, Origin, UpgradeRecord, WitnessRecord};
 use history::{Batch, DisplacedRead, Read, Session, Write};
 use overlay::PeerId;
 
-use crate::barrier::Barrier;
-
 /// An action on the database in the data directory. Each read is served after all writes so far.
 #[derive(Clone, Debug)]
 pub enum DiskAction {
+    /// An action for the chat.
+    Chat(ChatDiskAction),
     /// Write and sync a batch of the log, for [`Member::handle_written`](crate::Member::handle_written).
     Write(Write<PeerId>),
     /// Keep these messages until they are confirmed. Nobody waits for that write.
     Keep(Batch),
     /// Drop messages from [`Keep`](Self::Keep), given by their author's session and their numbers.
     Forget(Session, Range<u64>),
-    /// Write these records of the chat.
+    /// Write these records of the chat or the services.
     Store(Vec<Record>),
-    /// Hand this to [`Member::handle_flushed`](crate::Member::handle_flushed) once the disk has passed it.
-    Flush(Barrier),
-    /// Write old messages after all writes so far, and before any later one, for
-    /// [`Member::handle_archive_stored`](crate::Member::handle_archive_stored).
-    StoreArchive(Box<ArchivePage>),
     /// Write the initial configuration of a group with fixed voters, for [`group::Group::handle_stored`].
     StoreInitialConfig(InitialConfig),
     /// Write the origin of a history, for [`group::Group::handle_stored`].
@@ -44,21 +40,10 @@ pub enum DiskAction {
     StoreObservers(Vec<PeerId>),
     /// Replace the record of the level, before any later write. Only that of level 4 needs a sync of its own.
     StoreUpgrade(UpgradeRecord),
-    /// Erase messages after all writes and records so far, for [`Member::handle_erased`](crate::Member::handle_erased).
-    /// The disk's files must then lose every earlier version of the records too.
-    Erase(Eraser),
     /// Read the entries that a peer lacks, for [`group::Group::handle_read`].
     Read(Read<PeerId>),
     /// Read displaced messages, for [`group::Group::handle_displaced`].
     ReadDisplaced(DisplacedRead),
-    /// Read the stored log, for [`Member::handle_stored_log`](crate::Member::handle_stored_log).
-    ReadLog {
-        /// The index after which the entries begin.
-        after: u64,
-    },
-    /// Read the newest page within these indexes for a peer, and give it to
-    /// [`Member::handle_archive_read`](crate::Member::handle_archive_read).
-    ReadArchive(PeerId, Range<u64>),
     /// Measure the stored log, for [`Member::handle_usage`](crate::Member::handle_usage).
     MeasureLog,
     /// Sync, only to [measure](crate::Member::handle_disk) how long that takes.

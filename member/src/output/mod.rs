@@ -10,24 +10,22 @@
 mod answer;
 mod app;
 mod disk;
-mod file;
 mod net;
 
-use std::collections::VecDeque;
-
-use chat::{Alert, Record, Update};
+use chat::Update;
+use chat::output::{ChatObservation, FileAction};
+use group::layer::{OutgoingEnvelope, RequestNumber};
 use group::service::{DriverAction, Machine};
-use group::{Event, NameRefusal, News};
-use history::MessageId;
-use overlay::{Address, DialError, PeerId};
+use group::{NameRefusal, News};
+use overlay::{Address, DialError};
 
-pub use self::answer::{Answer, RequestNumber};
+pub use self::answer::Answer;
 pub use self::app::AppAction;
 pub use self::disk::DiskAction;
-pub use self::file::FileAction;
 pub use self::net::NetAction;
+use crate::presence::PresenceFile;
 
-pub(crate) type Outbox = VecDeque<Output>;
+pub(crate) type Outbox = dyn group::layer::Outbox<Output>;
 
 /// Something for the driver to do or to pass on.
 #[derive(Clone, Debug)]
@@ -36,8 +34,10 @@ pub enum Output {
     Net(NetAction),
     /// An action on the database in the data directory.
     Disk(DiskAction),
-    /// An action on shared files or presence files.
+    /// An action on shared files.
     File(FileAction),
+    /// An action on presence files.
+    Presence(PresenceAction),
     /// An action of the program around the member.
     App(AppAction),
     /// Events for the application. A batch stays whole, so that its messages are decoded only when somebody reads them.
@@ -50,6 +50,15 @@ pub enum Output {
     Membership(Membership),
     /// Something that only the simulator's checks need to know. No driver has to act on it.
     Observation(Observation),
+}
+
+/// An action on the locked files that show the members on one machine which of them still run.
+#[derive(Clone, Debug)]
+pub enum PresenceAction {
+    /// Replace the content of this member's file.
+    Write(Box<PresenceFile>),
+    /// Read all such files, for [`Member::handle_presence`](crate::Member::handle_presence).
+    ReadAll,
 }
 
 /// The beginning or the end of a member's time in the group. After any but the first, the driver stops.
@@ -72,27 +81,50 @@ pub enum Membership {
 /// A decision of the member that has no other effect on its driver.
 #[derive(Clone, Debug)]
 pub enum Observation {
-    /// An event about a retracted, repeated or [omitted](Update::Omitted) message, which the application must not get.
-    Hidden(Event),
-    /// An event that waits for the facts of the peers. It comes again in another output.
-    Held(Event),
-    /// This message carries an alert, or the one that the alert repeats.
-    AlertPosted(MessageId, Box<Alert>),
+    /// A decision of the chat.
+    Chat(ChatObservation),
     /// This leader has begun a takeover on a person's command.
     TakeoverBegun,
     /// This leader has begun a takeover by itself.
     HealingBegun,
 }
 
-impl Output {
-    /// Returns the output that sends an envelope.
-    pub(crate) fn envelope(to: Vec<PeerId>, tag: u16, content: Vec<u8>) -> Self {
-        Self::Net(NetAction::SendEnvelope { to, tag, content })
+impl From<OutgoingEnvelope> for Output {
+    fn from(envelope: OutgoingEnvelope) -> Self {
+        Self::Net(NetAction::SendEnvelope(envelope))
     }
+}
 
-    /// Returns the output that stores records of the chat.
-    pub(crate) fn store(records: Vec<Record>) -> Self {
-        Self::Disk(DiskAction::Store(records))
+impl From<chat::output::Output> for Output {
+    #[inline]
+    fn from(output: chat::output::Output) -> Self {
+        use chat::output::Output as Chat;
+        match output {
+            Chat::Group(output) => output.into(),
+            Chat::Send(envelope) => envelope.into(),
+            Chat::Store(records) => Self::Disk(DiskAction::Store(records)),
+            Chat::Disk(action) => Self::Disk(DiskAction::Chat(action)),
+            Chat::File(action) => Self::File(action),
+            Chat::App(action) => Self::App(AppAction::Chat(action)),
+            Chat::News(news) => Self::News(news),
+            Chat::Update(update) => Self::Update(update),
+            Chat::Answer(request, answer) => Self::Answer(request, Answer::Chat(answer)),
+            Chat::Observation(observation) => Self::Observation(Observation::Chat(observation)),
+        }
+    }
+}
+
+impl From<services::output::Output> for Output {
+    fn from(output: services::output::Output) -> Self {
+        use services::output::Output as Services;
+        match output {
+            Services::Send(envelope) => envelope.into(),
+            Services::Store(records) => Self::Disk(DiskAction::Store(records)),
+            Services::App(action) => Self::App(AppAction::Service(action)),
+            Services::Answer(request, answer) => Self::Answer(request, Answer::Service(answer)),
+            Services::Lease { fence, held } => Self::Update(Update::Lease { fence, held }),
+            Services::OtherMachine(machine) => Self::Membership(Membership::OtherMachine(machine)),
+        }
     }
 }
 

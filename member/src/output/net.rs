@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use group::Outgoing;
+use group::layer::OutgoingEnvelope;
 use group::service::Level;
 use overlay::{Address, PeerId};
 
@@ -17,14 +18,7 @@ pub enum NetAction {
     /// Send a message of the group to these peers.
     Send(Vec<PeerId>, Outgoing),
     /// Send an envelope.
-    SendEnvelope {
-        /// Its receivers.
-        to: Vec<PeerId>,
-        /// Its tag.
-        tag: u16,
-        /// Its content.
-        content: Vec<u8>,
-    },
+    SendEnvelope(OutgoingEnvelope),
     /// Take an envelope that belongs to a transfer or to a guest's command.
     TakeEnvelope {
         /// Its sender.

@@ -47,7 +47,7 @@ mod tests {
 
     #[test]
     fn the_bytes_on_the_wire_never_change() {
-        assert_eq!(crate::envelope::TAG_TAKEOVER, 268);
+        assert_eq!(group::tags::TAG_TAKEOVER, 268);
         assert_eq!(hex(&Request { lost: Vec::new(), ticket: None }), "000000000000000000");
         let request = Request { lost: vec![VOTER], ticket: Some(9) };
         assert_eq!(hex(&request), format!("0000000000000001{VOTER_BYTES}010000000000000009"));

@@ -26,6 +26,8 @@ use std::time::Instant;
 
 use chat::Chat;
 use group::layer::LayerInput;
+use group::rpc::{Requester, Rpc};
+use group::tags::TAG_TAKEOVER;
 use group::{Group, Now};
 use overlay::PeerId;
 use tracing::info;
@@ -36,11 +38,9 @@ use self::named::{Before, Unchecked};
 use self::serving::Server;
 pub use self::target::LostMember;
 pub(crate) use self::target::find_lost;
-use crate::envelope::TAG_TAKEOVER;
 use crate::healing::GivenUp;
 pub use crate::lost::{GiveUpError, NotLost, TakenOver};
 use crate::output::{Answer, Outbox, Output};
-use crate::rpc::{Requester, Rpc};
 
 /// This member's own commands, and its service to the others while it leads.
 #[derive(Clone, Debug)]

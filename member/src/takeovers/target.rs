@@ -1,10 +1,10 @@
 //! Whom `remove NAME --lost` means.
 
 use chat::Chat;
+use chat::identity::{self, Removable};
 use group::{AwaitedVoter, Group, Name, Timestamp, Via};
 use overlay::PeerId;
 
-use crate::identity::{self, Removable};
 use crate::lost::NotLost;
 
 /// An absent member that may be given up.

@@ -1,5 +1,5 @@
 //! The command `ack`, which takes the alerts of a message. Without a message, the member chooses an alert by the rules in
-//! [`member::board`].
+//! [`chat::alerts::board`].
 //!
 //! Monitoring systems post alerts to the chat, and one message may have several. To take an alert is to tell the others
 //! that one is dealing with it. Somebody who is paged at night types just `/ack`, or `/ack #52` for a certain message.
@@ -9,9 +9,8 @@
 //! own. The answer names what was taken, and after a plain `ack` also what still needs somebody.
 
 use chat::alerting::strip_label;
-use folkmoot::text;
-use folkmoot::{MessageId, MessageKey, Node, Post, PostError, Reaction, Speaker};
-use member::board::{Choice, OpenAlert};
+use chat::alerts::board::{Choice, OpenAlert};
+use folkmoot::{MessageId, MessageKey, Node, Post, PostError, Reaction, Speaker, text};
 
 use super::Command;
 use super::alert_names::{AlertName, NothingToTake, OwnAlert};

@@ -7,8 +7,8 @@
 
 use std::fmt;
 
+use chat::alerts::board::OpenAlert;
 use folkmoot::text::escape;
-use member::board::OpenAlert;
 use serde::Serialize;
 
 use super::wording::Wording;

@@ -8,9 +8,9 @@
 //! One message can hold several alerts, while a reaction concerns the whole message. So [`take_one()`] uses a reaction
 //! only where that covers just the one alert, and otherwise a reply that names it.
 
+use chat::alerts::board::{OpenAlert, closing_text, taking_text};
 use folkmoot::text::quote;
 use folkmoot::{MessageId, Node, Person, PostError, Reaction, RoomName, Speaker, User};
-use member::board::{OpenAlert, closing_text, taking_text};
 
 use super::alert_names::AlertName;
 use super::error::CommandError;

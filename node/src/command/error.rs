@@ -10,14 +10,13 @@
 
 mod code;
 
-use folkmoot::text;
+use chat::output::NotStored;
 use folkmoot::{
     AccountError, AllowError, CalcError, ChangeError, ClaimError, DiskError, EditError, Ended, FileError, FileId, Full,
     HistoryError, Hook, HookError, InviteOnceError, KeepError, LeaderError, LockError, MsgError, Name, NameRefusal,
     PeerId, PostError, ProposeError, RemoveError, RoomError, SayError, StepDownError, TakeoverError, TopicError,
-    UpgradeError, UserRefusal, VoteError, VotersError,
+    UpgradeError, UserRefusal, VoteError, VotersError, text,
 };
-use member::reports::NotStored;
 use member::takeovers::NotLost;
 use thiserror::Error;
 

@@ -12,7 +12,7 @@ use std::time::Duration;
 use folkmoot::internal::RunDetails;
 use folkmoot::{LockOptions, MessageId, RunKey, RunName};
 use group::service::MAX_CLAIM_WAIT;
-use keyspace::SessionId;
+use services::keyspace::SessionId;
 
 use super::arguments::{Arguments, parse};
 

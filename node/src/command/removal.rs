@@ -10,10 +10,10 @@
 
 use std::time::{Duration, Instant};
 
+use chat::identity::Removable;
 use folkmoot::internal::LastCopies;
 use folkmoot::{Ended, Name, Node, PeerId, Person, RemoveError, RemoveRefusal, runtime};
 use group::AwaitedVoter;
-use member::Removable;
 
 use super::aftermath::{
     account_notice, fallback_notice, guest_url_after_removal, kept_guest_url, own_name, remaining_namesakes,

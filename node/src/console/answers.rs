@@ -26,7 +26,7 @@ use crate::command::wording::Wording;
 use crate::command::{Author, Command, CommandError, Invocation, Outcome, Reply, Target, ack, reply};
 use crate::display::clock::{Clock, now};
 use crate::process::exit::ExitReason;
-use crate::session::tasks::{Answer, Tasks};
+use crate::session::tasks::{ShowReply, Tasks};
 
 /// How long the next prompt waits to learn whether an edit or a topic is refused. An open prompt cannot be given a draft.
 const REFUSAL_TIMEOUT: Duration = Duration::from_millis(500);
@@ -67,14 +67,14 @@ impl Answers {
                 lines.push(Shown::Complaint(notice.into()));
             }
             if outcome.is_err() && has_draft && report.send(()).is_err() {
-                lines.push(Shown::Answer("the Up key brings back what you typed".into()));
+                lines.push(Shown::ShowReply("the Up key brings back what you typed".into()));
             }
             Box::new(move || {
                 if let Ok(Reply::Sent { message, state: Some(state), .. }) = outcome {
                     answers.undelivered.handle_state(message, state);
                 }
                 lines.iter().for_each(|line| answers.printer.show(line));
-            }) as Answer
+            }) as ShowReply
         };
         if let Some(reason) = tasks.carry_out_with(invocation, &self.node, self.printer.waiting(), prepare).await {
             return Next::Leave(reason);
@@ -99,8 +99,10 @@ impl Answers {
                 let posts = posts.clone().last(*wanted);
                 self.page(&posts, View { folds_alerts: false, ..View::BRIEF }, history::found_on_terminal).await
             }
-            Ok(Reply::Files(space)) => vec![Shown::Answer(files::space(space, Ids::Short))],
-            Ok(Reply::Stored { file, copies, .. }) => vec![Shown::Answer(notices::stored(file, *copies, Ids::Short))],
+            Ok(Reply::Files(space)) => vec![Shown::ShowReply(files::space(space, Ids::Short))],
+            Ok(Reply::Stored { file, copies, .. }) => {
+                vec![Shown::ShowReply(notices::stored(file, *copies, Ids::Short))]
+            }
             // The reaction's own line says the same, unless the message has other alerts too.
             Ok(Reply::Alerts(AlertReply::Acked(acked))) if acked.is_whole => Vec::new(),
             Ok(Reply::Removed { id, name, hooks, warnings, unreached, url, level, .. }) => {
@@ -113,17 +115,17 @@ impl Answers {
                     &self.node,
                 )
                 .await;
-                lines.extend(url.text().map(Shown::Answer));
-                lines.extend(level.text.clone().map(Shown::Answer));
+                lines.extend(url.text().map(Shown::ShowReply));
+                lines.extend(level.text.clone().map(Shown::ShowReply));
                 lines
             }
             Ok(Reply::Topic { topic: Some(topic), unreached: None, .. }) if !topic.text.is_empty() => {
                 let time = Clock::local().date_and_time(topic.at);
-                vec![Shown::Answer(format!("{} (set by {} at {time})", escape(&topic.text), topic.by))]
+                vec![Shown::ShowReply(format!("{} (set by {} at {time})", escape(&topic.text), topic.by))]
             }
             _ => {
                 let mut shown = reply::shown(outcome, &self.node, Ids::Short, Wording::ForPeople, now());
-                if let Some(Shown::Answer(text)) = &mut shown
+                if let Some(Shown::ShowReply(text)) = &mut shown
                     && outcome.as_ref().is_ok_and(has_times)
                 {
                     *text = Clock::local().convert_all(text);

@@ -2,8 +2,8 @@
 
 use std::time::{Duration, Instant};
 
+use chat::identity::Removable;
 use folkmoot::{Node, Person, text};
-use member::Removable;
 
 use super::printer::Printer;
 use crate::command::Command;

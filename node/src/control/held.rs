@@ -25,8 +25,8 @@ use std::time::{Duration, Instant};
 use folkmoot::internal::Term;
 use folkmoot::{Fence, Leading, Lock, LockError, LockRefusal, Node};
 use futures::future::pending;
-use keyspace::SessionId;
-use member::work::Failure;
+use services::keyspace::SessionId;
+use services::work::Failure;
 use transport::runtime::{UnixStream, sleep};
 
 use super::run::RunSlot;

@@ -10,7 +10,7 @@
 
 use std::time::Duration;
 
-use member::work::Failure;
+use services::work::Failure;
 
 use crate::options::Restart;
 use crate::platform::orders::Cause;

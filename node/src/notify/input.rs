@@ -1,8 +1,8 @@
 //! The event that a paging command gets on stdin.
 
+use chat::call::{Call, PageDetails};
 use folkmoot::mention::Callee;
 use folkmoot::{Node, Update};
-use member::{Call, PageDetails};
 use serde_json::json;
 
 use crate::command::json::{EventLines, Object, line};

@@ -19,9 +19,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use async_channel::Receiver;
+use chat::call::Call;
 use folkmoot::internal::{Extras, PagerTask};
 use folkmoot::{Name, Node, runtime};
-use member::Call;
 use transport::runtime::spawn_thread;
 
 use self::command::{Failed, PageCommand};

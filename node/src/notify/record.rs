@@ -10,9 +10,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use std::{fs, io};
 
+use chat::call::{OwnCall, OwnerRecord};
 use folkmoot::Timestamp;
 use folkmoot::internal::{now, private_file};
-use member::{OwnCall, OwnerRecord};
 use serde::{Deserialize, Serialize};
 use tracing::warn;
 use transport::runtime::spawn_thread;

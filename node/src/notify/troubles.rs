@@ -10,8 +10,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
+use chat::call::{Call, OwnCall};
 use folkmoot::{FindingKind, Guests, MessageId, Person};
-use member::{Call, OwnCall};
 
 use crate::display::concerns;
 

@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use folkmoot::internal::capacity::WARN_FROM;
-use keyspace::reserve::{Crowd, most_common};
+use services::keyspace::reserve::{Crowd, most_common};
 
 use crate::display::concerns;
 

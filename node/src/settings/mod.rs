@@ -135,13 +135,13 @@ impl Wanted {
     /// page's owner.
     pub(crate) fn leave_unattended(&mut self) {
         let can_keep = self.page.is_some() && self.builder.config.data_dir.is_some();
-        self.builder.extras.reading = if can_keep { member::Reading::Later } else { member::Reading::Unattended };
+        self.builder.extras.reading = if can_keep { chat::Reading::Later } else { chat::Reading::Unattended };
     }
 
     /// Says that a terminal shows the member's private messages. With a disk, they are kept until its owner presses a key.
     pub(crate) fn at_terminal(mut self) -> Self {
         if self.builder.config.data_dir.is_some() {
-            self.builder.extras.reading = member::Reading::AtTerminal;
+            self.builder.extras.reading = chat::Reading::AtTerminal;
         }
         self
     }

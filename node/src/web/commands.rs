@@ -13,7 +13,6 @@ use std::net::SocketAddr;
 use std::rc::Rc;
 use std::time::Duration;
 
-use chat::TAG_GUEST_COMMAND;
 use folkmoot::internal::Asked;
 use folkmoot::mention::EVERYONE;
 use folkmoot::{
@@ -23,6 +22,7 @@ use futures::FutureExt as _;
 use futures::executor::LocalSpawner;
 use futures::future::Either;
 use futures::task::LocalSpawnExt as _;
+use group::tags::TAG_GUEST_COMMAND;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use transport::OtherEnd;

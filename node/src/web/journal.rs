@@ -13,8 +13,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::task::Waker;
 
 use bytes::Bytes;
+use chat::personal::{Device, Report};
 use folkmoot::{MessageId, Node, Person};
-use member::personal::{Device, Report};
 
 /// The most bytes of events that wait for slow or broken streams. A stream that is further behind begins anew.
 const MAX_BYTES: usize = 4 * 1024 * 1024;

@@ -14,13 +14,13 @@ use std::rc::Rc;
 use std::time::{Duration, Instant};
 
 use async_channel::{Receiver, Sender};
+use chat::personal::Device;
 use folkmoot::internal::{Budget, Connected};
 use folkmoot::mention::EVERYONE;
 use folkmoot::{Ended, Name, NameRefusal, Node, Person, User, UserRefusal};
 use futures::executor::LocalSpawner;
 use futures::lock::Mutex;
 use futures::task::LocalSpawnExt as _;
-use member::personal::Device;
 use secure::TokenBucket;
 use transport::{OtherEnd, runtime};
 

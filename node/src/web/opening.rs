@@ -11,9 +11,9 @@
 use std::cell::RefCell;
 use std::net::SocketAddr;
 
+use chat::personal::Device;
 use folkmoot::{Ended, Guest, Person};
 use hyper::header::HeaderMap;
-use member::personal::Device;
 use serde_json::json;
 
 use super::callers::{Caller, Pass};

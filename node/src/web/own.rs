@@ -7,8 +7,8 @@
 //! A guest is served by one member at a time, their home, but a load balancer may send a request to any other. The
 //! personal commands are kept apart because that member can answer them itself.
 
+use chat::personal::Report;
 use folkmoot::{Node, RoomName, Timestamp};
-use member::personal::Report;
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::{Value, json};

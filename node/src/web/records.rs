@@ -11,10 +11,10 @@
 
 use std::cell::RefCell;
 
+use chat::personal::{Changes, Device, Entry, EntryState, Marks};
 use folkmoot::mention::{Audience, may_mention};
 use folkmoot::{Ended, MessageId, Node, Person, Private, Timestamp};
 use futures::lock::Mutex;
-use member::personal::{Changes, Device, Entry, EntryState, Marks};
 use serde::Serialize;
 use serde_json::json;
 

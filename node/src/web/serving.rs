@@ -228,7 +228,7 @@ async fn announce_pages(server: &Server) {
 
 /// Carries out the guests' commands that other members forward.
 async fn serve_members(server: Rc<Server>) {
-    let requests = server.node.exchange().requests(chat::TAG_GUEST_COMMAND);
+    let requests = server.node.exchange().requests(group::tags::TAG_GUEST_COMMAND);
     requests.for_each_concurrent(MAX_FORWARDED, |asked| server.commands.serve(asked)).await;
 }
 

@@ -12,9 +12,9 @@ use std::rc::Rc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
+use chat::personal::Device;
 use hyper::body::{Body, Bytes, Frame};
 use hyper::rt::{Sleep, Timer as _};
-use member::personal::Device;
 
 use super::connection::Clock;
 use super::journal::{Journal, Reader, Receipt};

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use group::Group;
 use group::service::{Run, RunKey, RunName, RunState};
-use member::MissedRun;
+use services::once::MissedRun;
 
 use super::Verdict;
 

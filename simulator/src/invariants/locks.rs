@@ -6,10 +6,10 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use history::RunningHash;
-use keyspace::{Fence, Keyspace, Operation, Query, SessionId};
-use member::locks::{LockError, Request, Response};
-use member::state::Image;
 use overlay::PeerId;
+use services::keyspace::{Fence, Keyspace, Operation, Query, SessionId};
+use services::locks::{LockError, Request, Response};
+use services::state::Image;
 
 use super::{History, Verdict};
 
@@ -124,7 +124,7 @@ impl Locks {
     pub fn note_crowded_out(&self, history: History, name: &str) -> Verdict {
         let latest = self.ledgers.get(&history).and_then(|ledger| ledger.states.values().last());
         let names = || latest.into_iter().flat_map(|(_, it)| it.sessions()).map(|it| &it.terms.name);
-        match keyspace::reserve::most_common(names()) {
+        match services::keyspace::reserve::most_common(names()) {
             Some((other, count)) if names().count() < 2 * count && names().all(|it| it != name) => {
                 Err(format!("fair share: {name} is refused because of {count} sessions of `{other}`"))
             }

@@ -3,11 +3,14 @@
 use std::collections::VecDeque;
 use std::time::Instant;
 
+use chat::output::{ChatAction, ChatObservation};
 use chat::{KeptState, Update};
+use group::layer::RequestNumber;
 use group::{AllowError, Direct, Event, Message, Private, RemoveError, UserRefusal};
 use history::{Entry, Index, Log, MessageId, Session};
-use member::{Answer, AppAction, Membership, Observation, Output, RequestNumber};
+use member::{Answer, AppAction, Membership, Observation, Output};
 use overlay::PeerId;
+use services::output::{ServiceAction, ServiceAnswer};
 
 use super::erasure::is_erased;
 use super::in_place::Place;
@@ -30,7 +33,7 @@ impl Invariants {
                 self.owners.me(run).map_or(Ok(()), |me| self.names.check_refused(me))
             }
             Output::Observation(observation) => self.hear_observation(run, log, observation, now),
-            Output::Net(_) | Output::Disk(_) | Output::File(_) | Output::Membership(_) => Ok(()),
+            Output::Net(_) | Output::Disk(_) | Output::File(_) | Output::Presence(_) | Output::Membership(_) => Ok(()),
         }
     }
 
@@ -45,9 +48,11 @@ impl Invariants {
                 self.fences.note_given(task.ballot, &in_reach, now)?;
                 self.proposals.note_begun(run, task)
             }
-            AppAction::Replicated { upload, copies } => self.copies.note_reported(*upload, *copies),
-            AppAction::Submitted(request, id) => self.requests.note_answer(*request, id.is_some()),
-            AppAction::ReadIndex(request, index) => {
+            AppAction::Chat(ChatAction::Replicated { upload, copies }) => self.copies.note_reported(*upload, *copies),
+            AppAction::Service(ServiceAction::Submitted(request, id)) => {
+                self.requests.note_answer(*request, id.is_some())
+            }
+            AppAction::Service(ServiceAction::ReadIndex(request, index)) => {
                 // A read that waits for an undecided takeover is served in the history that this begins.
                 let history = if Some(log.decided()) < *index { log.accepted_history() } else { log.history_id() };
                 index.map_or(Ok(()), |index| self.services.check_read(*request, history, index))?;
@@ -115,15 +120,15 @@ impl Invariants {
             Answer::VotersChanged(verdict) => self.voters.note_verdict(request, verdict),
             Answer::GivenUp(verdict) => self.lost.note_verdict(request, verdict),
             Answer::TakenOver(verdict) => self.lost.note_verdict(request, &verdict.clone().map(drop)),
-            Answer::Claimed(verdict) => self.requests.note_answer(request, verdict.is_ok()),
-            Answer::Keyspace(answer) => self.requests.note_answer(request, answer.is_ok()),
+            Answer::Service(ServiceAnswer::Claimed(verdict)) => self.requests.note_answer(request, verdict.is_ok()),
+            Answer::Service(ServiceAnswer::Keyspace(answer)) => self.requests.note_answer(request, answer.is_ok()),
             _ => Ok(()),
         }
     }
 
     fn hear_observation(&mut self, run: u32, log: &Log<PeerId>, observation: &Observation, now: Instant) -> Verdict {
         match observation {
-            Observation::Hidden(event) => {
+            Observation::Chat(ChatObservation::Hidden(event)) => {
                 if let Event::Message(message) = event {
                     self.coverage.hidden += 1;
                     self.retractions.note_hidden(run, message.id)?;
@@ -131,7 +136,7 @@ impl Invariants {
                 self.hear_unless_held(run, log, event, now)
             }
             // The log may have changed by the time that it comes again, so it is compared with the log now.
-            Observation::Held(event) => {
+            Observation::Chat(ChatObservation::Held(event)) => {
                 self.held.entry(run).or_default().push_back(event.clone());
                 self.hear_event(run, log, event, now)
             }
@@ -139,7 +144,7 @@ impl Invariants {
                 self.logs.histories.note_takeover(log.me());
                 self.lost.check_takeover(now)
             }
-            Observation::AlertPosted(..) | Observation::HealingBegun => Ok(()),
+            Observation::Chat(ChatObservation::AlertPosted(..)) | Observation::HealingBegun => Ok(()),
         }
     }
 

@@ -9,10 +9,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
 use chat::MessageKey;
+use chat::alerts::board::OpenAlert;
+use chat::call::Call;
 use group::Name;
 use history::MessageId;
-use member::Call;
-use member::board::OpenAlert;
 
 use super::Verdict;
 

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use chat::Person;
+use chat::output::{ChatAnswer, Settlement, Storage};
 use member::Answer;
-use member::reports::{Settlement, Storage};
 
 use super::Verdict;
 
@@ -32,7 +32,7 @@ impl Verdicts {
         settlement: &Settlement,
         is_stored: impl Fn(Person) -> bool,
     ) -> Verdict {
-        self.note(request, Answer::Settled(settlement.clone()));
+        self.note(request, Answer::Chat(ChatAnswer::Settled(settlement.clone())));
         let guest = self.revocations[&request];
         if settlement.storage == Storage::Disk && !is_stored(guest) {
             return Err(format!("lasting revocation: that of {guest} is reported as stored, but no disk has it"));

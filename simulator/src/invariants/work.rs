@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use election::Rank;
 use history::Log;
-use member::work::WorkStatus;
 use overlay::PeerId;
+use services::work::WorkStatus;
 
 use super::Verdict;
 use crate::workload::{Health, Workload};

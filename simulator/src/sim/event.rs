@@ -7,9 +7,9 @@ use chat::FileId;
 use group::Done;
 use group::service::RunState;
 use history::{Ballot, DisplacedRead, Entries, LogRecord, Read};
-use member::state::{Outcome, Task};
-use member::work::CheckRun;
 use overlay::{Class, Connection, DialFailure, DialId, Incarnation, PeerId};
+use services::state::{Outcome, Task};
+use services::work::CheckRun;
 
 use super::ids::{Access, LinkEnd, Pid};
 use super::payload::Payload;
@@ -70,7 +70,7 @@ pub(crate) enum Input {
     Trimmed(Read<PeerId>, Box<history::Snapshot<PeerId>>),
     /// A page of the messages that a rollback cut from the log.
     Displaced(DisplacedRead, Vec<LogRecord>),
-    Log(member::board::StoredLog),
+    Log(chat::alerts::board::StoredLog),
     /// A page of old messages that the disk has read for a peer.
     Archive(PeerId, Option<Box<chat::ArchivePage>>),
     ArchiveStored,
@@ -107,9 +107,9 @@ pub(crate) enum Input {
     /// The disk has erased what it was asked to.
     Erased,
     /// The disk has passed this barrier.
-    Flushed(member::Barrier),
+    Flushed(chat::output::Barrier),
     /// The page for a call has succeeded (true) or failed.
-    Paged(member::CallId, bool),
+    Paged(chat::call::CallId, bool),
     /// The time for copying a file of this size is over.
     Copied(FileId, u64),
     /// The same for an extra copy.

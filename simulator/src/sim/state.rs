@@ -1,8 +1,8 @@
 //! The replicated state of the simulated application.
 
 use group::service::Progress;
-use keyspace::Keyspace;
-use member::state::{Image, Snapshot};
+use services::keyspace::Keyspace;
+use services::state::{Image, Snapshot};
 
 /// A hash of all entries that the state has applied, and how far it has come.
 #[derive(Clone, Debug, Default)]

@@ -1,9 +1,9 @@
 //! A file gets three copies, and regains them after its holders have died.
 
 use chat::FileId;
+use chat::output::{ChatAnswer, FileCount};
 use group::service::Unready;
 use member::Answer;
-use member::reports::FileCount;
 use rand::rngs::SmallRng;
 use rand::{RngExt as _, SeedableRng as _};
 use simulator::sim::{HostId, Identity, Mutation, Start, World};
@@ -58,7 +58,10 @@ fn a_new_host_is_ready_only_once_it_has_its_copies() {
     for (wait, wanted) in [(3, Err(Unready::MissingFiles)), (12, Ok(()))] {
         world.run(secs(wait));
         let answer = world.inquire(host, |member, request, now| member.file_copies().check_readiness(request, now));
-        assert!(matches!(&answer, Some(Answer::Readiness(verdict)) if *verdict == wanted), "{answer:?}");
+        assert!(
+            matches!(&answer, Some(Answer::Chat(ChatAnswer::Readiness(verdict))) if *verdict == wanted),
+            "{answer:?}"
+        );
     }
 }
 
@@ -143,7 +146,10 @@ fn a_voter_counts_a_file_that_only_spares_hold_until_it_has_a_copy() {
     for at_risk in [1, 0] {
         let wanted = FileCount { at_risk, ..FileCount::default() };
         let answer = world.inquire(hosts[0], |member, request, now| member.file_copies().count_missing(request, now));
-        assert!(matches!(&answer, Some(Answer::FilesCounted(Some(count))) if *count == wanted), "{answer:?}");
+        assert!(
+            matches!(&answer, Some(Answer::Chat(ChatAnswer::FilesCounted(Some(count)))) if *count == wanted),
+            "{answer:?}"
+        );
         world.must_regain_copies(secs(60));
     }
 }
@@ -163,12 +169,16 @@ fn a_search_finds_the_last_of_many_files_and_proves_no_loss_while_a_disk_is_away
     let held = world.send_file(hosts[1], 1).unwrap();
     world.announce_file(hosts[1], held).unwrap();
     world.run(secs(2));
-    let Some(Answer::FilesSearched(found)) = world.inquire(hosts[0], search) else { panic!("no answer") };
+    let Some(Answer::Chat(ChatAnswer::FilesSearched(found))) = world.inquire(hosts[0], search) else {
+        panic!("no answer")
+    };
     assert!(found.lost() == unknown());
 
     world.crash(hosts[2]);
     world.run(secs(3));
-    let Some(Answer::FilesSearched(found)) = world.inquire(hosts[0], search) else { panic!("no answer") };
+    let Some(Answer::Chat(ChatAnswer::FilesSearched(found))) = world.inquire(hosts[0], search) else {
+        panic!("no answer")
+    };
     assert!(found.lost().is_empty() && found.unaccounted() == unknown());
 }
 

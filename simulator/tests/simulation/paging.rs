@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use chat::Token;
+use chat::call::{OwnerRecord, PagingSetup};
 use group::{Memory, Timestamp};
 use history::MessageId;
-use member::{OwnerRecord, PagingSetup};
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom as _;
 use rand::{RngExt as _, SeedableRng as _};

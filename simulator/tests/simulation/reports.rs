@@ -1,6 +1,7 @@
 //! A member's verdicts are true, and come in time.
 
-use member::reports::{HostAnswer, PassedOver, Storage};
+use chat::output::Storage;
+use member::reports::{HostAnswer, PassedOver};
 use member::{Answer, Member};
 use rand::rngs::SmallRng;
 use rand::{RngExt as _, SeedableRng as _};

@@ -1,6 +1,6 @@
 //! `folkmoot say` succeeds only once its message would survive its member, and does not wait for more than that.
 
-use member::reports::NotStored;
+use chat::output::NotStored;
 use rand::rngs::SmallRng;
 use rand::{RngExt as _, SeedableRng as _};
 use simulator::sim::{HostId, Mutation, World};

@@ -8,8 +8,8 @@ use std::fs;
 use std::path::Path;
 use std::time::{Instant, SystemTime};
 
-use chat::{Chat, Record};
-use group::Timestamp;
+use chat::Chat;
+use group::{Record, Timestamp};
 use overlay::PeerId;
 use rusqlite::Connection;
 

@@ -3,7 +3,8 @@
 use std::time::Instant;
 
 use chat::file::{Attachment, Manifest};
-use chat::{Annotation, Chat, MessageKey, Person, Record};
+use chat::{Annotation, Chat, MessageKey, Person};
+use group::Record;
 use group::layer::annotation_body;
 use history::Entries;
 

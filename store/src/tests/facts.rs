@@ -1,6 +1,6 @@
 //! Tests with damaged records of the chat, which must never be read.
 
-use chat::Record;
+use group::Record;
 
 use super::damage::{find, flip, moved};
 use super::*;

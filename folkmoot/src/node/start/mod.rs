@@ -289,7 +289,7 @@ fn new_member(
         disk = Some(restored);
         remembered = [recovered.absent.clone(), peers].concat();
         setup.recovered = Some(recovered);
-        setup.records = records;
+        setup.chat.records = records;
         setup.service.initial_config = initial_config;
         setup.log_base = log_base;
         setup.gaps = gaps;
@@ -310,7 +310,7 @@ fn new_member(
         memory: Memory::default(),
         disk,
     };
-    setup.repairs_files = true;
+    setup.chat.repairs_files = true;
     setup.audits = true;
     let mut member = Member::new(settings, setup, now());
     follow_secrets(&mut member, mesh, now());

@@ -10,8 +10,8 @@ use std::io::{self, Read, Write};
 
 use group::Entry;
 use group::service::Progress;
-use keyspace::Keyspace;
-use member::state::Image;
+use services::keyspace::Keyspace;
+use services::state::Image;
 
 use super::StateMachine;
 

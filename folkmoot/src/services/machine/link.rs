@@ -15,7 +15,7 @@ use bytes::Bytes;
 use group::Now;
 use history::MessageId;
 use member::Member;
-use member::state::{Image, Outcome, Task};
+use services::state::{Image, Outcome, Task};
 use store::state::States;
 
 /// An input for the member.

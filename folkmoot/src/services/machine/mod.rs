@@ -21,7 +21,7 @@ use bytes::Bytes;
 use futures::channel::oneshot;
 use group::{Entry, MAX_ENTRY_BYTES};
 use history::MessageId;
-use member::state::QUORUM_TIMEOUT;
+use services::state::QUORUM_TIMEOUT;
 use thiserror::Error;
 
 pub(crate) use self::builtin::Builtin;

@@ -11,11 +11,11 @@ use std::io::{self, Write as _};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use chat::TAG_STATE_REQUEST;
 use chat::file::CHUNK_BYTES;
 use group::service::Position;
-use member::state::{Request, Snapshot};
+use group::tags::TAG_STATE_REQUEST;
 use overlay::PeerId;
+use services::state::{Request, Snapshot};
 use store::state::{StateFile, States};
 
 use crate::transfer::download::Pipeline;

@@ -16,19 +16,18 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
 use async_channel::Sender;
-use chat::TAG_STATE_REQUEST;
 use group::service::Progress;
+use group::tags::TAG_STATE_REQUEST;
 use history::MessageId;
-use member::state::{Image, Outcome, Snapshot, Task};
+use services::state::{Image, Outcome, Snapshot, Task};
 use store::state::{StateFile, States};
 use tracing::error;
 use transport::runtime::{self, block_on};
 
-use super::builtin;
 use super::link::{Input, Link};
 use super::snapshots::{self, Served};
 use super::waiting::{Query, Reply, Waiting};
-use super::{Replicated, StateMachine, Unavailable};
+use super::{Replicated, StateMachine, Unavailable, builtin};
 use crate::transfer::exchange::{Asked, Exchange};
 
 const LOG_TARGET: &str = "node::services::machine::worker";

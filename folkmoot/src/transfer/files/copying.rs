@@ -10,9 +10,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use chat::FileId;
+use chat::output::FileDescription;
 use futures::FutureExt as _;
 use futures::future::{BoxFuture, Shared};
-use member::FileDescription;
 use tracing::{info, warn};
 use transport::runtime;
 

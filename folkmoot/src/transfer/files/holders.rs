@@ -7,9 +7,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use chat::FileId;
 use chat::file::{Holdings, Request};
-use chat::{FileId, TAG_FILE_REQUEST};
 use futures::stream::{FuturesUnordered, Stream, StreamExt as _};
+use group::tags::TAG_FILE_REQUEST;
 use overlay::PeerId;
 
 use crate::transfer::exchange::Exchange;

@@ -33,11 +33,11 @@ use async_channel::{Receiver, Sender};
 use bytes::Bytes;
 use chat::FileId;
 use chat::file::{Attachment, CHUNK_BYTES, FileName, MAX_FILE_BYTES, Manifest};
+use chat::files::ExtraCopy;
+use chat::output::{FileDescription, Lack};
 use futures::channel::oneshot;
 use futures::future::select;
 use futures::{Stream, StreamExt as _};
-use member::reports::Lack;
-use member::{ExtraCopy, FileDescription};
 use transport::runtime;
 
 pub(crate) use self::blobs::BlobStore;

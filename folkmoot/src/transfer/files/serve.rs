@@ -9,9 +9,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
+use chat::FileId;
 use chat::file::{Copying, Holdings, Manifest, Request};
-use chat::{FileId, TAG_FILE_REQUEST};
 use futures::{StreamExt as _, stream};
+use group::tags::TAG_FILE_REQUEST;
 use tracing::warn;
 use transport::runtime;
 

@@ -8,9 +8,9 @@
 //! urgency, because those still need somebody.
 
 use chat::alerting::{Gist, Urgency};
+use chat::alerts::board::OpenAlert;
 use folkmoot::text::{self, escape};
 use folkmoot::{MessageId, Name, RoomName, Timestamp};
-use member::board::OpenAlert;
 use serde::{Serialize, Serializer};
 use serde_json::{Value, json};
 

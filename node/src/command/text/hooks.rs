@@ -1,8 +1,8 @@
 //! The replies about hooks, for programs and for people.
 
+use chat::alerts::board::OpenAlert;
 use folkmoot::text::escape;
 use folkmoot::{Hook, Name, Timestamp};
-use member::board::OpenAlert;
 use serde::Serialize;
 
 use super::alerts::{list, of_alerts};

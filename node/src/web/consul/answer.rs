@@ -17,8 +17,8 @@ use http_body_util::{Either, Full, StreamBody};
 use hyper::body::Frame;
 use hyper::header::HeaderValue;
 use hyper::{Response, StatusCode, Uri};
-use keyspace::{Found, Item, Session};
 use serde_json::{Value, json};
+use services::keyspace::{Found, Item, Session};
 
 use super::super::base64;
 use super::super::tally::Tally;

@@ -16,9 +16,9 @@ use folkmoot::internal::charset::{self, Source};
 use folkmoot::text::quote;
 use folkmoot::{LockError, LockRefusal};
 use hyper::{Method, StatusCode, Uri};
-use keyspace::{Condition, MAX_DELAY, MAX_KEY_BYTES, Operation, Query, SessionId, SessionSpec, Terms};
 use percent_encoding::percent_decode_str;
 use serde_json::Value;
+use services::keyspace::{Condition, MAX_DELAY, MAX_KEY_BYTES, Operation, Query, SessionId, SessionSpec, Terms};
 
 /// How long a read blocks without `wait`.
 const DEFAULT_WAIT: Duration = Duration::from_secs(5 * 60);
@@ -303,9 +303,11 @@ pub fn fuzz(bytes: &[u8]) {
         };
         assert_ne!(method, Method::GET, "a read changes nothing");
         if operation.check().is_ok() {
-            let command = keyspace::Command::Write { seen: 0, waited_ms: 0, operation };
+            let command = services::keyspace::Command::Write { seen: 0, waited_ms: 0, operation };
             let entry = command.encode();
-            assert!(entry.len() <= group::MAX_ENTRY_BYTES && keyspace::Command::decode(&entry) == Some(command));
+            assert!(
+                entry.len() <= group::MAX_ENTRY_BYTES && services::keyspace::Command::decode(&entry) == Some(command)
+            );
         }
     }
 }

@@ -18,9 +18,9 @@ use http_body_util::{BodyExt as _, LengthLimitError, Limited};
 use hyper::StatusCode;
 use hyper::body::{Body as _, Incoming};
 use hyper::http::request::Parts;
-use keyspace::{Found, MAX_VALUE_BYTES, MIN_TTL, Operation, Query, SessionId};
-use member::locks::{Request, Response};
 use serde_json::json;
+use services::keyspace::{Found, MAX_VALUE_BYTES, MIN_TTL, Operation, Query, SessionId};
+use services::locks::{Request, Response};
 use transport::runtime;
 use uuid::Uuid;
 

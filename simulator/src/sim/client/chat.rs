@@ -117,7 +117,9 @@ impl Client<'_, '_> {
         let (_, role) = member.chat().person(id)?;
         self.serials.messages += 1;
         let text = format!("letter {:<1$}", self.serials.messages, guest.map_or(0, |_| 64 * number));
-        let kept = self.driver.call_member(|member, now| member.keep(author, name.as_str(), text.clone(), now));
+        let kept = self
+            .driver
+            .call_member(|member, now| member.private_messages(now).keep(author, name.as_str(), text.clone()));
         if let (Err(refusal), None) = (&kept, guest) {
             self.driver.check(Space::check_refusal(refusal));
         }
@@ -133,8 +135,10 @@ impl Client<'_, '_> {
         let author = self.me().0;
         self.serials.messages += 1;
         let text = format!("letter {}.", self.serials.messages);
-        let kept =
-            self.driver.call_member(|member, now| member.keep(author, &id.to_string(), text.clone(), now)).ok()?;
+        let kept = self
+            .driver
+            .call_member(|member, now| member.private_messages(now).keep(author, &id.to_string(), text.clone()))
+            .ok()?;
         let recipient = Recipient { id, role: Role::Member };
         self.driver.invariants().mailbox.note_kept(Some(run), kept.id, recipient, text.clone());
         self.driver.flush();
@@ -165,7 +169,7 @@ impl Client<'_, '_> {
         self.driver.invariants().verdicts.note_revoking(request, token.person());
         self.driver.step_member(|member, now| {
             let receipt = member.chat_mut().revoke(token.person(), now.instant);
-            member.changes().settle(request, vec![receipt], now);
+            member.durability().settle(request, vec![receipt], now.instant);
         });
         Some(request)
     }

@@ -14,7 +14,7 @@ impl Client<'_, '_> {
         let upload = self.next_request();
         self.driver.invariants().copies.note_upload(upload, file);
         self.driver.store_file(file, size);
-        self.driver.step_member(|member, now| member.replicate(upload, file, size, now));
+        self.driver.step_member(|member, now| member.file_copies().replicate(upload, file, size, now));
         Some(file)
     }
 

@@ -8,6 +8,8 @@ mod people;
 mod rooms;
 mod voters;
 
+use std::time::Duration;
+
 use bytes::Bytes;
 use group::service::RunName;
 use group::{Group, Name, Now, ProposalState, Via};
@@ -105,7 +107,7 @@ impl<'a, 'b> Client<'a, 'b> {
         self.driver.step_member(|member, now| member.read(id, now));
     }
 
-    pub(super) fn ask_keyspace(&mut self, request: member::locks::Request) {
+    pub(super) fn ask_keyspace(&mut self, request: services::locks::Request) {
         let Some(id) = self.begin_request() else { return };
         self.driver.ask_keyspace(id, request);
     }
@@ -116,7 +118,7 @@ impl<'a, 'b> Client<'a, 'b> {
         self.driver.log(format_args!("{} makes claim {id} of {key:?}", self.driver.host()));
         self.driver.process.application.claims.insert(id, key);
         self.driver.invariants().claims.note_claimed(key);
-        self.driver.step_member(|member, now| member.claim_named(id, name, now));
+        self.driver.step_member(|member, now| member.runs().claim_named(id, name, Duration::ZERO, now));
     }
 
     pub(super) fn run_once(&mut self, name: RunName, wait: std::time::Duration) {

@@ -1,7 +1,7 @@
 //! The commands about accounts and their devices.
 
+use chat::personal::{Device, Report};
 use chat::{Account, Person, Token};
-use member::personal::{Device, Report};
 
 use super::Client;
 use crate::invariants::authors::Said;
@@ -93,11 +93,11 @@ impl Client<'_, '_> {
         self.active_run()?;
         self.driver.log(format_args!("at {}: {person} is connected: {is_connected}", self.driver.host()));
         if self.driver.process.application.tabs.remove(&person).is_some() {
-            self.driver.call_member(|member, _| member.disconnect_device(person, Device::Sharing));
+            self.driver.call_member(|member, _| member.devices().disconnect(person, Device::Sharing));
         }
         if is_connected && self.driver.process.application.guests.get(person).is_some() {
             self.driver.process.application.tabs.entry(person).or_default();
-            self.driver.call_member(|member, _| member.connect_device(person, Device::Sharing));
+            self.driver.call_member(|member, _| member.devices().connect(person, Device::Sharing));
             self.driver.refresh_tab(person);
             self.driver.seat_tabs();
         }
@@ -118,7 +118,10 @@ impl Client<'_, '_> {
         }
         self.serials.messages += 1;
         let text = format!("private {}", self.serials.messages);
-        let kept = self.driver.call_member(|member, now| member.keep(author, &address, text.clone(), now)).ok()?;
+        let kept = self
+            .driver
+            .call_member(|member, now| member.private_messages(now).keep(author, &address, text.clone()))
+            .ok()?;
         self.driver.log(format_args!("at {}: {text} for {to} is {}", self.driver.host(), kept.id));
         self.driver.invariants().people.note_written(run, kept.id, Person::of(author), to, text);
         self.driver.flush();

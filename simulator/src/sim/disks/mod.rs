@@ -144,7 +144,7 @@ impl Disk {
     /// Completes the pending jobs, if a process that leaves would wait for one of them.
     pub(super) fn close(&mut self, now: Instant) {
         let is_vital =
-            |job: &Job| matches!(job, Job::Records(records) if records.iter().any(chat::Record::delays_exit));
+            |job: &Job| matches!(job, Job::Records(records) if records.iter().any(group::Record::delays_exit));
         if !self.is_hung(now) && self.jobs.iter().any(|(_, job)| is_vital(job)) {
             self.jobs.drain(..).for_each(|(_, job)| drop(self.contents.perform(job)));
         }

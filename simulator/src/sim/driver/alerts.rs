@@ -1,9 +1,9 @@
 //! Carries out the outputs about alerts, and tells the invariants where their messages really are.
 
+use chat::call::Call;
 use chat::{Alert, AlertError, Annotation, Person};
 use group::Group;
 use history::MessageId;
-use member::Call;
 
 use super::Driver;
 use crate::invariants::alerts::Post;

@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use chat::{Guests, Person};
 use group::service::{Progress, RunState};
-use member::state::{Outcome, Task};
-use member::{ClaimError, Verdict};
+use services::once::{ClaimError, Verdict};
+use services::state::{Outcome, Task};
 
 use super::Driver;
 use crate::invariants::services::fold;
@@ -71,7 +71,7 @@ impl Driver<'_> {
             let log = self.process.group().history().log();
             let is_new = self.observer.invariants_mut().claims.note_place(key, claim, log.lineage(), log.decided());
             self.check(is_new);
-            self.process.member_mut().begin_run(claim);
+            self.process.member_mut().runs().begin_run(claim);
             let ends = [None, Some(RunState::Lost), Some(RunState::Finished(claim as u8))];
             let (end, takes) = (ends[usize::from(self.scheduler.random::<u8>()) % 3], self.scheduler.between(RUN_TIME));
             self.input_after(takes, Input::RunEnded(claim, end));

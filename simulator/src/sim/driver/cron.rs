@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use group::service::{RunName, RunState};
-use member::{ClaimError, Verdict};
+use services::once::{ClaimError, Verdict};
 
 use super::Driver;
 use crate::sim::event::Input;
@@ -19,7 +19,7 @@ impl Driver<'_> {
     pub(crate) fn run_once(&mut self, request: u64, name: RunName, wait: Duration) {
         self.log(format_args!("{} runs {name:?} as {request}, and waits {wait:?}", self.host()));
         self.invariants().cron.note_called(request, name.clone());
-        self.step_member(|member, now| member.claim_waiting(request, name, wait, now));
+        self.step_member(|member, now| member.runs().claim_named(request, name, wait, now));
     }
 
     pub(super) fn handle_cron_verdict(&mut self, request: u64, verdict: &Result<Verdict, ClaimError>) {
@@ -40,7 +40,7 @@ impl Driver<'_> {
 
     fn start_command(&mut self, request: u64) {
         if self.mutations.has(&Mutation::EagerBeginning) {
-            self.process.member_mut().begin_run(request);
+            self.process.member_mut().runs().begin_run(request);
         }
         let delay = self.scheduler.between(START_TIME);
         if !self.others.workload(self.host()).can_start_commands {

@@ -3,10 +3,12 @@
 use std::time::Duration;
 
 use bytes::{Buf as _, Bytes};
+use chat::FileId;
 use chat::file::{Copying, Holdings, Request};
-use chat::{FileId, TAG_ANSWER};
+use chat::files::ExtraCopy;
+use chat::output::FileDescription;
+use group::tags::TAG_ANSWER;
 use history::MessageId;
-use member::{ExtraCopy, FileDescription};
 use overlay::PeerId;
 
 use super::Driver;
@@ -38,7 +40,7 @@ impl Driver<'_> {
 
     pub(super) fn check_file(&mut self, file: FileId) {
         let is_held = self.has_file(file);
-        self.call_member(|member, now| member.handle_file_check(is_held, now));
+        self.call_member(|member, now| member.file_copies().handle_file_check(is_held, now));
     }
 
     pub(crate) fn delete_file(&mut self, file: FileId) {

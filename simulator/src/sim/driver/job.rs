@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use group::Lease;
 use history::Ballot;
-use member::work::{CheckKind, CheckRun, Failure};
+use services::work::{CheckKind, CheckRun, Failure};
 
 use super::Driver;
 use crate::sim::event::Input;

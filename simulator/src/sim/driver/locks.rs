@@ -3,10 +3,11 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use keyspace::Refusal;
 use member::Answer;
-use member::locks::{LockError, LockEvent, LockOptions, Request, Response};
 use overlay::PeerId;
+use services::keyspace::Refusal;
+use services::locks::{LockError, LockEvent, LockOptions, Request, Response};
+use services::output::ServiceAnswer;
 
 use super::Driver;
 use crate::invariants::History;
@@ -29,7 +30,7 @@ impl Driver<'_> {
             .application
             .locked
             .insert(request, LockedJob { name: name.into(), takes, granted: None, handle: None });
-        self.step_member(|member, now| member.lock(request, name, options, now));
+        self.step_member(|member, now| member.locks().lock(request, name, options, now));
     }
 
     /// Lets the jobs that have outlived the host's last process resume their locks, or release them if they have ended.
@@ -38,7 +39,7 @@ impl Driver<'_> {
         for (request, job) in std::mem::take(&mut self.process.application.locked) {
             let Some(((handle, ttl), (token, killed_at))) = job.handle.zip(job.granted) else { continue };
             if killed_at <= now {
-                self.call_member(|member, now| member.release_earlier_lock(request, handle, now));
+                self.call_member(|member, now| member.locks().release_earlier_lock(request, handle, now));
                 continue;
             }
             self.process.application.locked.insert(request, job);
@@ -46,7 +47,7 @@ impl Driver<'_> {
                 self.handle_lock(request, &LockEvent::Granted(token, now + ttl));
             } else {
                 // A real client gives up at its deadline. The member must be safe even if it does not.
-                self.call_member(|member, now| member.resume_lock(request, handle, now));
+                self.call_member(|member, now| member.locks().resume_lock(request, handle, now));
             }
         }
     }
@@ -95,7 +96,7 @@ impl Driver<'_> {
         if let Some((token, killed_at)) = job.granted.filter(|_| has_stopped) {
             self.invariants().locks.note_stopped(&job.name, token, killed_at.min(now));
         }
-        self.step_member(|member, now| member.unlock(request, has_stopped, now));
+        self.step_member(|member, now| member.locks().unlock(request, has_stopped, now));
     }
 
     pub(crate) fn ask_keyspace(&mut self, number: u64, request: Request) {
@@ -105,9 +106,9 @@ impl Driver<'_> {
         match (request, self.process.member().keyspace()) {
             (Request::Renew(id), Some(image)) if self.mutations.has(&Mutation::LocalRenewals) => {
                 let renewed = Response::Renewed(image.keyspace.session(id).cloned());
-                self.handle_answer_to(number, Answer::Keyspace(Ok(renewed)));
+                self.handle_answer_to(number, Answer::Service(ServiceAnswer::Keyspace(Ok(renewed))));
             }
-            (request, _) => self.step_member(|member, now| member.ask_keyspace(number, request, now)),
+            (request, _) => self.step_member(|member, now| member.locks().ask_keyspace(number, request, now)),
         }
     }
 
@@ -123,7 +124,7 @@ impl Driver<'_> {
             .unwrap_or_else(|what| self.fail(&what));
         if answer.is_err() && self.mutations.has(&Mutation::RepeatedWrites) {
             self.invariants().locks.note_request(number | REPEATED, request.clone(), now);
-            self.call_member(|member, now| member.ask_keyspace(number | REPEATED, request, now));
+            self.call_member(|member, now| member.locks().ask_keyspace(number | REPEATED, request, now));
         }
         number < REPEATED
     }
@@ -140,7 +141,7 @@ impl Driver<'_> {
 
     /// Notes the history of any answer to a renewal among the frames that are about to be delivered.
     pub(super) fn note_renewal_answers(&mut self, from: PeerId, frames: &[Bytes]) {
-        let header = group::layer::header(member::TAG_RENEWAL);
+        let header = group::layer::header(group::tags::TAG_RENEWAL);
         let is_answer = |frame: &Bytes| frame.strip_prefix(&header[..]).is_some_and(|it| it.starts_with(&RENEWED));
         if frames.iter().any(is_answer) {
             let me = self.process.info.id;
@@ -158,6 +159,6 @@ impl Driver<'_> {
             let (me, history) = (self.process.info.id, self.history());
             self.invariants().locks.answering_histories.insert((me, to), history);
         }
-        self.send_envelope(&[to], member::TAG_RENEWAL, content);
+        self.send_envelope(&[to], group::tags::TAG_RENEWAL, content);
     }
 }

@@ -24,8 +24,8 @@ use group::service::Listing;
 use group::{Condition, Group, Now};
 use history::MessageId;
 use member::Member;
-use member::state::Outcome;
 use overlay::{PeerId, Unreachable};
+use services::state::Outcome;
 
 use super::disks::Disks;
 use super::event::{Event, Input};
@@ -85,10 +85,10 @@ impl Driver<'_> {
                 let result = if has_passed { Ok(()) } else { Err("simulated".into()) };
                 self.step_member(|member, now| member.handle_check(run, result, now));
             }
-            Input::RunBegun(claim) => self.step_member(|member, _| member.begin_run(claim)),
+            Input::RunBegun(claim) => self.step_member(|member, _| member.runs().begin_run(claim)),
             Input::RunEnded(claim, state) => {
                 self.invariants().claims.note_ended(claim, state);
-                self.step_member(|member, _| member.end_run(claim, state, None));
+                self.step_member(|member, _| member.runs().end_run(claim, state, None));
             }
             Input::Task(_) | Input::Downloaded(..) if self.process.application.has_stopped => {}
             Input::Task(task) => {

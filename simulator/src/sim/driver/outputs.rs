@@ -4,9 +4,12 @@ use std::ops::Range;
 use std::time::Duration;
 
 use chat::Update;
+use chat::output::{Barrier, ChatAction, ChatDiskAction, ChatObservation, FileAction, Lack};
+use group::layer::OutgoingEnvelope;
 use group::{Direct, Done};
-use member::reports::{HostReport, Lack};
-use member::{AppAction, Barrier, DiskAction, FileAction, Membership, NetAction, Observation, Output};
+use member::reports::HostReport;
+use member::{AppAction, DiskAction, Membership, NetAction, Observation, Output, PresenceAction};
+use services::output::ServiceAction;
 
 use super::Driver;
 use crate::sim::disks::Job;
@@ -23,6 +26,8 @@ impl Driver<'_> {
             Output::Net(action) => self.carry_out_net(action),
             Output::Disk(action) => self.carry_out_disk(action),
             Output::File(action) => self.carry_out_file(action),
+            Output::Presence(PresenceAction::Write(file)) => self.process.presence = Some(*file),
+            Output::Presence(PresenceAction::ReadAll) => self.read_presence(),
             Output::App(action) => self.carry_out_app(action),
             Output::Update(Update::Record(person)) => self.refresh_tab(person),
             Output::News(_) | Output::Update(_) => self.report(output),
@@ -35,13 +40,13 @@ impl Driver<'_> {
     fn carry_out_net(&mut self, action: NetAction) {
         match action {
             NetAction::Send(to, outgoing) => self.send(&to, &outgoing),
-            NetAction::SendEnvelope { to, tag, content } => match tag {
-                member::TAG_RENEWAL => self.send_renewal(to[0], &content),
-                chat::TAG_EXTENDED_FACTS => self.send_later_facts(&to, content),
-                member::TAG_DEVICES | group::tags::TAG_DEPOSITS => self.send_copy(to, tag, &content),
+            NetAction::SendEnvelope(OutgoingEnvelope { to, tag, content }) => match tag {
+                group::tags::TAG_RENEWAL => self.send_renewal(to[0], &content),
+                group::tags::TAG_EXTENDED_FACTS => self.send_later_facts(&to, content),
+                group::tags::TAG_DEVICES | group::tags::TAG_DEPOSITS => self.send_copy(to, tag, &content),
                 _ => self.send_envelope(&to, tag, &content),
             },
-            NetAction::TakeEnvelope { from, tag: chat::TAG_FILE_REQUEST, content } => {
+            NetAction::TakeEnvelope { from, tag: group::tags::TAG_FILE_REQUEST, content } => {
                 self.check_passing("a file", from);
                 self.serve_files(from, content);
             }
@@ -67,21 +72,17 @@ impl Driver<'_> {
     fn carry_out_disk(&mut self, action: DiskAction) {
         let has_disk = self.disks.get(self.process.info.id).is_some();
         match action {
+            DiskAction::Chat(action) => self.carry_out_disk_for_chat(action),
             DiskAction::Write(write) => self.write_log(write),
             DiskAction::Keep(lines) => self.submit(Job::Keep(lines)),
             DiskAction::Forget(session, numbers) => self.submit(Job::Forget(session, numbers)),
             DiskAction::Store(_) if self.mutations.has(&Mutation::UnstoredRecords) => {}
             DiskAction::Store(mut records) if self.mutations.has(&Mutation::UnstoredAlerts) => {
-                records.retain(|record| record.kind != chat::Record::ALERT || record.key.len() == 1);
+                records.retain(|record| record.kind != group::Record::ALERT || record.key.len() == 1);
                 self.submit(Job::Records(records));
             }
             DiskAction::Store(_) | DiskAction::StoreUpgrade(_) if !has_disk => {}
             DiskAction::Store(records) => self.submit(Job::Records(records)),
-            DiskAction::Flush(barrier) => {
-                self.pass_barrier(barrier);
-                self.report(Output::Disk(action));
-            }
-            DiskAction::StoreArchive(page) => self.submit(Job::StoreArchive(page)),
             DiskAction::StoreInitialConfig(initial_config) => self.submit(Job::InitialConfig(initial_config)),
             DiskAction::StoreOrigin(_) if !has_disk => self.input_after(Duration::ZERO, Input::Stored),
             DiskAction::StoreOrigin(origin) => self.submit(Job::Origin(origin)),
@@ -94,16 +95,26 @@ impl Driver<'_> {
             // The simulated disk has no such list.
             DiskAction::StoreObservers(_) => {}
             DiskAction::StoreUpgrade(record) => self.submit(Job::Upgrade(record)),
-            DiskAction::Erase(eraser) => self.erase(eraser),
             DiskAction::Read(read) => self.submit(Job::Read(read)),
             DiskAction::ReadDisplaced(read) => self.submit(Job::ReadDisplaced(read)),
-            // Other plans never ask for the open alerts, so these reads would only slow them down.
-            DiskAction::ReadLog { .. } if self.others.paging.is_none() => {}
-            DiskAction::ReadLog { after } => self.submit(Job::ReadLog(after)),
-            DiskAction::ReadArchive(peer, wanted) => self.submit(Job::ReadArchive(peer, wanted)),
             DiskAction::MeasureLog => self.begin_measuring(),
             DiskAction::Probe => self.submit(Job::Probe),
             DiskAction::Quarantine => self.shut_down(),
+        }
+    }
+
+    fn carry_out_disk_for_chat(&mut self, action: ChatDiskAction) {
+        match action {
+            ChatDiskAction::Flush(barrier) => {
+                self.pass_barrier(barrier);
+                self.report(Output::Disk(DiskAction::Chat(action)));
+            }
+            ChatDiskAction::StoreArchive(page) => self.submit(Job::StoreArchive(page)),
+            ChatDiskAction::Erase(eraser) => self.erase(eraser),
+            // Other plans never ask for the open alerts, so these reads would only slow them down.
+            ChatDiskAction::ReadLog { .. } if self.others.paging.is_none() => {}
+            ChatDiskAction::ReadLog { after } => self.submit(Job::ReadLog(after)),
+            ChatDiskAction::ReadArchive(peer, wanted) => self.submit(Job::ReadArchive(peer, wanted)),
         }
     }
 
@@ -134,8 +145,6 @@ impl Driver<'_> {
             FileAction::Copy(file, description) => return self.begin_extra_copy(file, description.size),
             FileAction::Pin(_) | FileAction::Audit(_) => {}
             FileAction::Delete(file) => self.delete_file(file),
-            FileAction::WritePresence(file) => return self.process.presence = Some(*file),
-            FileAction::ReadPresence => return self.read_presence(),
         }
         self.report(Output::File(action));
     }
@@ -143,42 +152,56 @@ impl Driver<'_> {
     /// The arms that return early do not show their action to the observer's checks.
     fn carry_out_app(&mut self, action: AppAction) {
         match action {
+            AppAction::Chat(action) => return self.carry_out_for_chat(action),
+            AppAction::Service(action) => return self.carry_out_for_services(action),
             AppAction::User(user, Err(_)) if self.others.serves_devices => {
                 self.process.application.seated.remove(&user);
             }
             AppAction::Direct(direct) => return self.deliver_to_user(&direct),
-            AppAction::Guests(guests) => return self.follow_guests(guests),
-            AppAction::FindAuthor(request, message) => return self.find_author(request, message),
-            AppAction::FindMessage(id) => return self.call_member(|member, _| member.handle_found(id, None)),
-            AppAction::Page(ref call) => self.page(call),
-            AppAction::Guard(lease) => self.handle_guard(lease),
-            AppAction::ExtendGuards(until) => return self.extend_guards(until),
-            AppAction::Lock(request, ref event) => self.handle_lock(request, event),
             AppAction::Execute(ref task) => {
                 let takes = self.scheduler.between(REQUEST_TIME);
                 self.input_after(takes, Input::Done(task.from, task.id, Done::Answer(task.bytes.clone())));
             }
-            AppAction::Check(run) => return self.begin_check(run),
             AppAction::ExamineHost => {
                 self.call_member(|member, _| member.reports().handle_host_report(HostReport::default()));
             }
-            AppAction::State(task) => {
-                self.record(Entry::Told(self.host(), Box::new(Output::App(AppAction::State(task.clone())))));
-                return self.begin_task(task);
-            }
             // Only the observer has a use for these.
-            AppAction::User(..)
-            | AppAction::Delivery { .. }
-            | AppAction::Rooms(_)
-            | AppAction::Replicating { .. }
-            | AppAction::Replicated { .. }
-            | AppAction::CallsMissed
-            | AppAction::OwnCall(_)
-            | AppAction::Submitted(..)
-            | AppAction::ReadIndex(..)
-            | AppAction::AuditState => {}
+            AppAction::User(..) | AppAction::Delivery { .. } | AppAction::AuditState => {}
         }
         self.report(Output::App(action));
+    }
+
+    fn carry_out_for_chat(&mut self, action: ChatAction) {
+        match action {
+            ChatAction::Guests(guests) => return self.follow_guests(guests),
+            ChatAction::FindAuthor(request, message) => return self.find_author(request, message),
+            ChatAction::FindMessage(id) => return self.call_member(|member, _| member.handle_found(id, None)),
+            ChatAction::Page(ref call) => self.page(call),
+            ChatAction::Rooms(_)
+            | ChatAction::Replicating { .. }
+            | ChatAction::Replicated { .. }
+            | ChatAction::CallsMissed
+            | ChatAction::OwnCall(_) => {}
+        }
+        self.report(Output::App(AppAction::Chat(action)));
+    }
+
+    fn carry_out_for_services(&mut self, action: ServiceAction) {
+        match action {
+            ServiceAction::Guard(lease) => self.handle_guard(lease),
+            ServiceAction::ExtendGuards(until) => return self.extend_guards(until),
+            ServiceAction::Lock(request, ref event) => self.handle_lock(request, event),
+            ServiceAction::Check(run) => return self.begin_check(run),
+            ServiceAction::State(task) => {
+                self.record(Entry::Told(
+                    self.host(),
+                    Box::new(Output::App(AppAction::Service(ServiceAction::State(task.clone())))),
+                ));
+                return self.begin_task(task);
+            }
+            ServiceAction::Submitted(..) | ServiceAction::ReadIndex(..) => {}
+        }
+        self.report(Output::App(AppAction::Service(action)));
     }
 
     /// Notes an admission, or shuts down.
@@ -201,9 +224,9 @@ impl Driver<'_> {
 
     fn observe(&mut self, observation: Observation) {
         match &observation {
-            Observation::AlertPosted(message, alert) => self.note_alert(*message, alert),
+            Observation::Chat(ChatObservation::AlertPosted(message, alert)) => self.note_alert(*message, alert),
             Observation::HealingBegun => self.check_healing(),
-            Observation::Hidden(_) | Observation::Held(_) | Observation::TakeoverBegun => {}
+            Observation::Chat(ChatObservation::Hidden(_) | ChatObservation::Held(_)) | Observation::TakeoverBegun => {}
         }
         self.report(Output::Observation(observation));
     }

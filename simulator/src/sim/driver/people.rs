@@ -3,9 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use chat::call::Call;
+use chat::personal::Report;
 use chat::{Guest, Guests, Person, Token};
-use member::Call;
-use member::personal::Report;
 use overlay::PeerId;
 
 use super::Driver;
@@ -44,8 +44,12 @@ impl Driver<'_> {
     pub(in crate::sim) fn refresh_tab(&mut self, person: Person) {
         let Some(mut tab) = self.process.application.tabs.remove(&person) else { return };
         let is_revoked = self.process.member().chat().guests().get(person).is_none();
-        let mut changes =
-            self.process.member().record_changes(person, if is_revoked { 0 } else { tab.version }).unwrap_or_default();
+        let mut changes = self
+            .process
+            .member()
+            .people()
+            .record_changes(person, if is_revoked { 0 } else { tab.version })
+            .unwrap_or_default();
         if self.mutations.has(&Mutation::CachedRecord) {
             changes.updated.extend(tab.messages.values().cloned());
         }

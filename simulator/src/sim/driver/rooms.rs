@@ -14,7 +14,7 @@ impl Driver<'_> {
             content = without_lesser_rooms(&content, self.process.member().chat());
         }
         self.invariants().rooms.note_gossip(&content);
-        self.send_envelope(to, chat::TAG_EXTENDED_FACTS, &content);
+        self.send_envelope(to, group::tags::TAG_EXTENDED_FACTS, &content);
     }
 
     /// Checks an edit at the moment at which it retracts the original.

@@ -49,25 +49,25 @@ impl Driver<'_> {
     /// Sends an envelope of a layer above the group.
     pub(super) fn send_envelope(&mut self, to: &[PeerId], tag: u16, content: &[u8]) {
         let kind = match tag {
-            chat::TAG_CHAT | chat::TAG_EXTENDED_FACTS => "Chat",
-            member::TAG_WORK => "Candidacy",
-            member::TAG_CLOCK => "Clock",
-            member::TAG_RENEWAL => "Session",
-            member::TAG_DEVICES => "Devices",
+            group::tags::TAG_CHAT | group::tags::TAG_EXTENDED_FACTS => "Chat",
+            group::tags::TAG_WORK => "Candidacy",
+            group::tags::TAG_CLOCK => "Clock",
+            group::tags::TAG_RENEWAL => "Session",
+            group::tags::TAG_DEVICES => "Devices",
             group::tags::TAG_DEPOSITS => "Deposits",
-            member::TAG_PAGING => "Paging",
+            group::tags::TAG_PAGING => "Paging",
             group::tags::TAG_TAKEOVER => "Takeover",
             group::tags::TAG_ROLL_CALL => "RollCall",
             group::tags::TAG_HEALED => "Healed",
             group::tags::TAG_INQUIRY | group::tags::TAG_FLUSH => "Inquiry",
             group::tags::TAG_BACKFILL => "Backfill",
-            chat::TAG_ALERT => "Alert",
-            chat::TAG_FILE_REQUEST => "FileRequest",
-            chat::TAG_ANSWER => "Response",
+            group::tags::TAG_ALERT => "Alert",
+            group::tags::TAG_FILE_REQUEST => "FileRequest",
+            group::tags::TAG_ANSWER => "Response",
             _ => "Offer",
         };
         let bytes = [&group::layer::header(tag)[..], content].concat().into();
-        self.send_frame(to, Frame { kind, class: member::envelope_class(tag), bytes });
+        self.send_frame(to, Frame { kind, class: group::tags::envelope_class(tag), bytes });
     }
 
     fn send_frame(&mut self, to: &[PeerId], frame: Frame) {

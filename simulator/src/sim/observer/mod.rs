@@ -7,7 +7,7 @@ use std::fmt;
 use std::time::Instant;
 
 use member::Output;
-use member::state::Image;
+use services::state::Image;
 
 pub(super) use self::survey::Survey;
 pub(super) use self::trace::Entry;

@@ -36,7 +36,7 @@ pub(crate) struct LockedJob {
     /// Its token, and the time at which its supervisor kills it.
     pub(crate) granted: Option<(Ballot<PeerId>, Instant)>,
     /// Its handle and its TTL, while it holds the lock.
-    pub(crate) handle: Option<(keyspace::SessionId, Duration)>,
+    pub(crate) handle: Option<(services::keyspace::SessionId, Duration)>,
 }
 
 /// A guest's device that is connected to this process.
@@ -45,13 +45,13 @@ pub(crate) struct Tab {
     /// The version of the record that it has.
     pub(crate) version: u64,
     /// The private messages, by their texts and by true for those that the guest has sent.
-    pub(crate) messages: BTreeMap<(String, bool), member::personal::Entry>,
+    pub(crate) messages: BTreeMap<(String, bool), chat::personal::Entry>,
 }
 
 #[derive(Debug, Default)]
 pub(crate) struct Application {
     /// The page that a faulty command keeps for later.
-    pub(crate) failed_page: Option<member::Call>,
+    pub(crate) failed_page: Option<chat::call::Call>,
     /// How much longer than usual a task of the state machine takes.
     pub(crate) task_delay: Duration,
     /// True once the state machine does no more tasks.

@@ -7,9 +7,10 @@ mod process;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use chat::backfill::Limit;
 use group::{Memory, Name, Now, Settings};
 use member::healing::PresenceFile;
-use member::{Limit, Member, Setup};
+use member::{Member, Setup};
 use overlay::{Address, Incarnation, PeerId, PeerInfo, Peering};
 
 pub(super) use self::application::{Application, Job, KEEP_ENTRIES, LockedJob, STOPPING};
@@ -50,7 +51,7 @@ pub(crate) struct Processes {
     /// What makes the push service refuse a page.
     pub(super) refused_texts: Vec<String>,
     /// How the pagers treat alerts, in a world that checks those.
-    pub(super) paging: Option<member::PagingSetup>,
+    pub(super) paging: Option<chat::call::PagingSetup>,
     /// The secrets of the guest URLs, once they have been changed. The links between members ignore them.
     pub(super) secrets: Option<Vec<chat::SecretTag>>,
 }
@@ -277,14 +278,15 @@ impl Processes {
     ) -> Member {
         let mut setup = Setup::default();
         setup.presence = presence;
-        setup.serves_devices = self.serves_devices;
-        setup.is_pager = workload.pager.is_some();
-        setup.paging = self.paging.clone().filter(|_| setup.is_pager).unwrap_or_default();
+        setup.chat.serves_devices = self.serves_devices;
+        setup.chat.is_pager = workload.pager.is_some();
+        setup.chat.paging = self.paging.clone().filter(|_| setup.chat.is_pager).unwrap_or_default();
         setup.service.joins_only = workload.joins_only;
-        setup.repairs_files = self.repairs_files;
-        setup.takes_extra_copies = self.takes_extra_copies;
+        setup.chat.repairs_files = self.repairs_files;
+        setup.chat.takes_extra_copies = self.takes_extra_copies;
         if let Some(disk) = disk {
-            (setup.recovered, setup.records, setup.log_base) = (Some(disk.recovered()), disk.records(), disk.log.base);
+            (setup.recovered, setup.chat.records, setup.log_base) =
+                (Some(disk.recovered()), disk.records(), disk.log.base);
             setup.gaps = disk.gaps.clone();
         }
         if let Some((founders, disk)) = self.founders.as_ref().zip(disk) {

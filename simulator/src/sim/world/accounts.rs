@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use chat::{Chat, Person, Record};
+use chat::{Chat, Person};
+use group::Record;
 
 use super::World;
 use crate::invariants::Verdict;

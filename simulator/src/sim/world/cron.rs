@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use group::service::{RunName, RunState};
-use member::{MissedRun, RunCounts};
+use member::RunCounts;
+use services::once::MissedRun;
 
 use super::World;
 use crate::sim::ids::HostId;
@@ -52,8 +53,8 @@ impl World {
         let claim = self.group(host).and_then(|group| group.run(name.key())).expect("a run on record").claim;
         self.drive(host, |driver| {
             driver.step_member(|member, now| match code.map(RunState::Finished) {
-                Some(state) => member.end_earlier_run((name.key(), claim), state, 0),
-                None => _ = member.resume_run(0, &name, claim, now),
+                Some(state) => member.runs().end_earlier_run((name.key(), claim), state, 0),
+                None => _ = member.runs().resume_run(0, &name, claim, now),
             });
         });
     }

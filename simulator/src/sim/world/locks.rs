@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use keyspace::{Keyspace, SessionId};
-use member::locks::{LockOptions, Request};
+use services::keyspace::{Keyspace, SessionId};
+use services::locks::{LockOptions, Request};
 
 use super::World;
 use crate::sim::HostId;

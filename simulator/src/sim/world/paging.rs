@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use chat::Token;
+use chat::alerts::board::OpenAlert;
+use chat::call::PagingSetup;
 use history::MessageId;
-use member::PagingSetup;
-use member::board::OpenAlert;
 
 use super::World;
 use crate::invariants::paging::{GroupPost, name_in};

@@ -66,7 +66,8 @@ impl World {
 
     /// Returns the hosts whose members have a copy of a person's record.
     pub fn record_holders(&self, person: Person) -> Vec<HostId> {
-        let holders = self.processes.iter().filter(|process| process.member().record_changes(person, 0).is_some());
+        let holders =
+            self.processes.iter().filter(|process| process.member().people().record_changes(person, 0).is_some());
         holders.map(|process| process.pid.host).collect()
     }
 

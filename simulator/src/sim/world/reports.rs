@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use chat::output::{ChatAnswer, NotStored, Storage};
 use group::Now;
-use member::reports::{NotStored, Storage};
 use member::{Answer, Member};
 
 use super::World;
@@ -33,7 +33,9 @@ impl World {
                 && world.invariants().verdicts.answer(request).is_none()
         };
         self.run_until(LONGEST_WRITE, STEP, |world| !is_writing(world));
-        let Answer::Settled(settlement) = self.await_answer(host, request)? else { unreachable!("it has one kind") };
+        let Answer::Chat(ChatAnswer::Settled(settlement)) = self.await_answer(host, request)? else {
+            unreachable!("it has one kind")
+        };
         Some(settlement.storage)
     }
 
@@ -41,10 +43,11 @@ impl World {
     /// disk has.
     pub fn say_until_stored(&mut self, host: HostId) -> Option<Result<(), NotStored>> {
         let message = self.say(host, 100)?;
-        let begin = |member: &mut Member, request, now| member.settle_message(request, message, now);
+        let begin =
+            |member: &mut Member, request, now: Now| member.durability().settle_message(request, message, now.instant);
         let request = self.command(host, |client| client.inquire(begin))??;
         let answer = self.await_answer_within(SAY_TIMEOUT, host, request)?;
-        let Answer::MessageSettled(outcome) = answer else { unreachable!("it has one kind") };
+        let Answer::Chat(ChatAnswer::MessageSettled(outcome)) = answer else { unreachable!("it has one kind") };
         if outcome.is_ok() && self.has_disk(host) && !self.disks.all().any(|disk| disk.has_message(message)) {
             self.fail(&format!("stored message: {message} is reported as stored, but no disk has it"));
         }

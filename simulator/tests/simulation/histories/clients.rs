@@ -1,9 +1,9 @@
 //! What programs and people ask of a member, whichever history it is in.
 
-use keyspace::{Condition, Operation, Query};
-use member::locks::{LockOptions, Request};
 use rand::RngExt as _;
 use rand::rngs::SmallRng;
+use services::keyspace::{Condition, Operation, Query};
+use services::locks::{LockOptions, Request};
 use simulator::sim::{HostId, World};
 
 use super::write;

@@ -101,7 +101,7 @@ fn write(world: &mut World, host: HostId, key: &str, value: u64) {
 }
 
 fn value_of(world: &World, host: HostId, key: &str) -> Option<u64> {
-    let item = world.keyspace(host)?.read(&keyspace::Query::Key(key.into())).items.pop()?;
+    let item = world.keyspace(host)?.read(&services::keyspace::Query::Key(key.into())).items.pop()?;
     str::from_utf8(&item.value).ok()?.parse().ok()
 }
 

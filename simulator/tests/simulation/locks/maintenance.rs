@@ -1,7 +1,7 @@
 //! Holders whose members restart, revocations, and sessions that take all the room.
 
-use keyspace::{Condition, Operation};
-use member::locks::{LockOptions, Request};
+use services::keyspace::{Condition, Operation};
+use services::locks::{LockOptions, Request};
 use simulator::sim::{HostId, Identity, Mutation, World};
 
 use super::promises::quiet_trio;

@@ -9,8 +9,8 @@ mod waiters;
 
 use std::time::Duration;
 
-use keyspace::{Condition, Operation, SessionId, SessionSpec, Terms};
-use member::locks::{LockOptions, Request};
+use services::keyspace::{Condition, Operation, SessionId, SessionSpec, Terms};
+use services::locks::{LockOptions, Request};
 use simulator::sim::{HostId, World};
 
 use crate::services::{RECOVERY, STEP, loud_world, recover};

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use member::locks::{LockOptions, Request};
+use services::locks::{LockOptions, Request};
 use simulator::sim::{Health, HostId, Identity, Latency, Mutation, Program, Rule, Verdict, Who, World};
 
 use super::{FOREVER, create, hold, must, put, session, trio};

@@ -1,10 +1,10 @@
 //! Locks, sessions and keys keep their invariants through random faults, and everybody's turn comes afterwards.
 
-use keyspace::{Condition, Operation, Query};
-use member::locks::{LockOptions, Request};
 use rand::rngs::SmallRng;
 use rand::seq::{IndexedRandom as _, SliceRandom as _};
 use rand::{RngExt as _, SeedableRng as _};
+use services::keyspace::{Condition, Operation, Query};
+use services::locks::{LockOptions, Request};
 use simulator::sim::{HostId, Identity, World};
 
 use super::{create, hold, must, put, session, with_locks};

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use keyspace::Query;
-use member::locks::LockOptions;
+use services::keyspace::Query;
+use services::locks::LockOptions;
 use simulator::sim::{HostId, Identity, Rule, Verdict, World};
 
 use super::{FOREVER, hold, must, trio};

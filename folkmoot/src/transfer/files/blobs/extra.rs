@@ -12,7 +12,7 @@ use std::time::{Duration, SystemTime};
 
 use chat::FileId;
 use chat::file::{MAX_FILE_BYTES, charge};
-use member::FileDescription;
+use chat::output::FileDescription;
 
 use super::incoming::Incoming;
 use super::{BlobStore, FileError, State, open_private};

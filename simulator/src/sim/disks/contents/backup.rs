@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use chat::{Chat, Record};
+use chat::Chat;
+use group::Record;
 use group::layer::is_chat;
 use group::service::Level;
 use history::{Durable, LogRecord, MessageId, RunningHash};

@@ -9,18 +9,18 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
-use chat::{ArchivePage, Eraser, FileId, Record};
+use chat::alerts::board::StoredLog;
+use chat::{ArchivePage, Eraser, FileId};
 use election::Epoch;
 use group::body::Body;
 use group::service::{InitialConfig, Level, Lineage, Origin, UpgradeRecord, WitnessRecord};
-use group::{Group, Name, Recovered, Register, Restored};
+use group::{Group, Name, Record, Recovered, Register, Restored};
 use history::{
     Batch, DisplacedRead, Durable, Entries, Entry, Gaps, Index, Log, LogRecord, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES,
     MessageId, Op, Read, Session, Snapshot, Write,
 };
-use member::board::StoredLog;
-use member::state::Outcome;
 use overlay::{Incarnation, PeerId};
+use services::state::Outcome;
 
 use crate::invariants::erasure::without_text;
 use crate::sim::event::Input;
@@ -56,7 +56,7 @@ pub(crate) enum Job {
     Delete(Part),
     Erase(Eraser),
     /// Returns this barrier. Jobs run in order, so all before it is durable by then.
-    Flush(member::Barrier),
+    Flush(chat::output::Barrier),
     /// Only syncs.
     Probe,
 }

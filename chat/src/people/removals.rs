@@ -1,0 +1,70 @@
+//! The removal of guests, together with all their files.
+//!
+//! The chat takes down the files that it knows to be a guest's. But a member of version 0.1.1 recorded no owner for a
+//! file whose message has no key. Only the history says who sent those, so each is looked up there.
+
+use std::collections::BTreeMap;
+use std::time::Instant;
+
+use group::Name;
+use history::MessageId;
+use overlay::PeerId;
+
+use crate::annotation::Annotation;
+use crate::chat::Chat;
+use crate::fact::Receipt;
+use crate::id::Person;
+use crate::output::{ChatAction, ChatAnswer, Outbox, Output};
+
+/// The removals that wait for a lookup, by the numbers of their requests.
+#[derive(Clone, Debug, Default)]
+pub struct Removals(BTreeMap<u64, Removal>);
+
+#[derive(Clone, Debug)]
+struct Removal {
+    guest: Person,
+    by: Name,
+    receipt: Receipt,
+    /// The number of files taken down so far.
+    files: usize,
+    /// The messages whose authors are unknown. The last is being looked up.
+    unchecked: Vec<MessageId>,
+}
+
+impl Removals {
+    pub fn begin(&mut self, request: u64, guest: Person, by: Name, chat: &mut Chat, outbox: &mut Outbox, now: Instant) {
+        let (receipt, files) = chat.remove_guest(guest, by.clone(), now);
+        let unchecked = chat.keyless_messages_with_files();
+        self.proceed(request, Removal { guest, by, receipt, files, unchecked }, outbox);
+    }
+
+    pub fn handle_author(
+        &mut self,
+        request: u64,
+        author: Option<PeerId>,
+        chat: &mut Chat,
+        outbox: &mut Outbox,
+        now: Instant,
+    ) {
+        let Some(mut removal) = self.0.remove(&request) else { return };
+        if let Some(message) = removal.unchecked.pop()
+            && author.is_some_and(|author| chat.guests().identities(removal.guest).contains(&Person::of(author)))
+        {
+            // A retraction needs only the key from an annotation, and this message has none.
+            chat.take_down(message, &Annotation::default(), removal.by.clone(), now);
+            removal.files += 1;
+        }
+        self.proceed(request, removal, outbox);
+    }
+
+    fn proceed(&mut self, request: u64, removal: Removal, outbox: &mut Outbox) {
+        // One lookup at a time, so that thousands of them do not hold up other readers of the history.
+        if let Some(&message) = removal.unchecked.last() {
+            outbox.push_back(Output::App(ChatAction::FindAuthor(request, message)));
+            self.0.insert(request, removal);
+        } else {
+            let answer = ChatAnswer::GuestRemoved { receipt: removal.receipt, files: removal.files };
+            outbox.push_back(Output::Answer(request, answer));
+        }
+    }
+}

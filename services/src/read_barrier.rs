@@ -1,0 +1,27 @@
+//! The proof that a member is current: it has all that was confirmed anywhere when it was asked.
+
+use std::time::{Duration, Instant};
+
+use group::{Group, Now};
+
+#[derive(Clone, Debug)]
+pub struct ReadBarrier {
+    barrier: u64,
+    /// The index of that barrier, once it has passed.
+    index: Option<u64>,
+    pub deadline: Instant,
+}
+
+impl ReadBarrier {
+    pub fn begin(limit: Duration, group: &mut Group, now: Now) -> Self {
+        Self { barrier: group.request_barrier(now), index: None, deadline: now.instant + limit }
+    }
+
+    /// Returns the verdict once there is one: the index that a quorum has vouched for, if the member got there in time.
+    pub fn poll(&mut self, group: &Group, now: Instant) -> Option<Option<u64>> {
+        let passed = group.barrier().filter(|(number, _)| self.barrier <= *number);
+        self.index = self.index.or(passed.map(|(_, index)| index));
+        let reached = self.index.filter(|index| *index <= group.confirmed());
+        (reached.is_some() || self.deadline <= now).then_some(reached)
+    }
+}
