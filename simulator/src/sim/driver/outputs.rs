@@ -242,6 +242,9 @@ impl Driver<'_> {
     }
 
     pub(super) fn submit(&mut self, job: Job) {
+        if let Some(digest) = &mut self.observer.digest {
+            digest.add_job(self.process.info.id, &job, self.scheduler.now());
+        }
         if let Job::Write(write) = &job
             && self.mutations.has(&Mutation::NoFsync)
         {

@@ -74,6 +74,9 @@ impl Driver<'_> {
         let kind = frame.kind;
         let to = to.repeat(self.mutations.copies(kind));
         let Some(first) = to.first() else { return };
+        if let Some(digest) = &mut self.observer.digest {
+            digest.add_frame(self.process.info.id, &to, &frame.bytes, self.scheduler.now());
+        }
         self.watch_frame(&to, &frame);
         self.check_sent_secrets(&frame);
         self.network.count(kind, to.len());

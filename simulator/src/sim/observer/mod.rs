@@ -1,5 +1,6 @@
 //! Watches a run without influencing it: keeps the trace, feeds the invariants, and reports a failure.
 
+mod digest;
 mod survey;
 mod trace;
 
@@ -9,6 +10,7 @@ use std::time::Instant;
 use member::Output;
 use services::state::Image;
 
+use self::digest::Digest;
 pub(super) use self::survey::Survey;
 pub(super) use self::trace::Entry;
 pub use self::trace::Trace;
@@ -26,6 +28,7 @@ const REPORTED_ENTRIES: usize = 120;
 
 pub(crate) struct Observer {
     trace: Trace,
+    pub(super) digest: Option<Digest>,
     invariants: Invariants,
     reunion: Reunion,
     next_survey: Instant,
@@ -34,9 +37,16 @@ pub(crate) struct Observer {
 }
 
 impl Observer {
-    pub(super) fn new(now: Instant) -> Self {
+    pub(super) fn new(seed: u64, now: Instant) -> Self {
         let (invariants, reunion) = Default::default();
-        Self { trace: Trace::new(), invariants, reunion, next_survey: now, is_quiet: false }
+        Self {
+            trace: Trace::new(),
+            digest: Digest::from_env(seed, now),
+            invariants,
+            reunion,
+            next_survey: now,
+            is_quiet: false,
+        }
     }
 
     pub(super) fn keep_trace(&mut self) {

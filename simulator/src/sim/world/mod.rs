@@ -73,7 +73,7 @@ impl World {
         scheduler.after(HEARTBEAT, Event::Heartbeat);
         Self {
             network: Network::new(scheduler.now()),
-            observer: Observer::new(scheduler.now()),
+            observer: Observer::new(seed, scheduler.now()),
             scheduler,
             disks: Disks::default(),
             processes: Processes::default(),
