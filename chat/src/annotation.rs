@@ -1,5 +1,6 @@
 //! What the history knows about a message beside its text.
 
+use group::Draft;
 use history::MessageId;
 use serde::{Deserialize, Serialize};
 
@@ -63,6 +64,11 @@ impl Annotation {
     /// Returns the content of its envelope.
     pub fn encode(&self) -> Vec<u8> {
         overlay::encode(self).expect("an annotation has a few hundred bytes")
+    }
+
+    /// Returns a message with this annotation.
+    pub fn draft(&self, text: String) -> Draft {
+        Draft { text, annotation: Some((Self::TAG, self.encode())), unlisted_name: None }
     }
 
     /// Reads the body of an entry in the history, if it is an annotation.

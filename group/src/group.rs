@@ -103,6 +103,7 @@ pub use self::settings::{Restored, Settings};
 pub use self::timeline::{Direction, HistoryQuery, Hole, Searchable, Selection};
 use crate::body::{Body, Line};
 use crate::condition::Condition;
+use crate::draft::Draft;
 use crate::envelope::Envelope;
 use crate::error::{BacklogFull, Ended, MsgError, RemoveError, SayError, TakeoverError};
 use crate::event::Private;
@@ -384,49 +385,20 @@ impl Group {
     /// # Errors
     ///
     /// The user is not in the chat, or the backlog of unconfirmed messages is full.
-    pub fn say(&mut self, user: PeerId, text: String, now: Now) -> Result<MessageId, SayError> {
-        let name = self.user_name(user).cloned().ok_or(Ended)?;
-        let author = self.engine.cx.timeline.run().speaking_for(user.uuid()).ok_or(Ended)?;
-        Ok(self.at(now).cx.timeline.say(author, &Body::Line(Line { name, sent_at: now.wall, text }), now)?)
-    }
-
-    /// Like [`say`](Self::say), but first sends an annotation of at most [`MAX_ENTRY_BYTES`](crate::MAX_ENTRY_BYTES)
-    /// with a tag and content that only a [layer](crate::layer) understands.
-    ///
-    /// # Errors
-    ///
-    /// As for [`say`](Self::say).
-    pub fn say_annotated(
-        &mut self,
-        user: PeerId,
-        text: String,
-        annotation: (u16, &[u8]),
-        now: Now,
-    ) -> Result<MessageId, SayError> {
-        let name = self.user_name(user).cloned().ok_or(Ended)?;
-        self.say_unlisted((user, name), text, annotation, now)
-    }
-
-    /// Like [`say_annotated`](Self::say_annotated), for an author who need not be in the roster. Its id must be a
-    /// [`user_id`](crate::user_id) of this peer.
-    ///
-    /// # Errors
-    ///
-    /// This peer is not a member, or the backlog of unconfirmed messages is full.
-    pub fn say_unlisted(
-        &mut self,
-        (user, name): (PeerId, Name),
-        text: String,
-        (tag, content): (u16, &[u8]),
-        now: Now,
-    ) -> Result<MessageId, SayError> {
+    pub fn say(&mut self, user: PeerId, draft: Draft, now: Now) -> Result<MessageId, SayError> {
+        let Draft { text, annotation, unlisted_name } = draft;
         if !self.is_member() {
             return Err(Ended.into());
         }
-        let timeline = &mut self.at(now).cx.timeline;
-        let author = timeline.run().speaking_for(user.uuid()).ok_or(Ended)?;
+        let name = unlisted_name.or_else(|| self.user_name(user).cloned()).ok_or(Ended)?;
+        let author = self.engine.cx.timeline.run().speaking_for(user.uuid()).ok_or(Ended)?;
         let body = Body::Line(Line { name, sent_at: now.wall, text });
-        Ok(timeline.say_annotated(author, layer::annotation_body(tag, content), &body, now)?)
+        let timeline = &mut self.at(now).cx.timeline;
+        let sent = match annotation {
+            Some((tag, content)) => timeline.say_annotated(author, layer::annotation_body(tag, &content), &body, now),
+            None => timeline.say(author, &body, now),
+        };
+        Ok(sent?)
     }
 
     /// Puts a program's own entry into the history. Every member emits [`Event::Entry`](crate::Event::Entry) when it

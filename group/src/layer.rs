@@ -2,7 +2,7 @@
 //!
 //! A layer has two kinds of envelope. Between members it uses the tags from [`FIRST_TAG`] on: its driver sends frames
 //! that begin with a [`header`], and the group hands over those that arrive. In the history it
-//! [annotates](crate::Group::say_annotated) a message with the entry just before it.
+//! [annotates](crate::Draft::annotation) a message with the entry just before it.
 //!
 //! A layer gets its [`LayerInput`]s from the member, and puts all that it wants done into an [`Outbox`].
 

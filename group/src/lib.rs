@@ -138,6 +138,7 @@ mod calc;
 mod clock;
 mod condition;
 pub mod delay;
+mod draft;
 mod envelope;
 mod error;
 mod event;
@@ -177,6 +178,7 @@ pub use crate::awaited::{Awaited, AwaitedVoter};
 pub use crate::body::{own_entry, user_id};
 pub use crate::calc::ExpressionError;
 pub use crate::condition::Condition;
+pub use crate::draft::Draft;
 pub use crate::error::{
     AllowError, AppendError, BacklogFull, CalcError, CastError, Ended, HistoryError, LeaderError, MsgError,
     NameRefusal, ProposeError, RemoveError, RemoveRefusal, RequestError, SayError, ServeError, TakeoverError,

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use group::{Group, Name, Now, SayError, text};
+use group::{Draft, Group, Name, Now, SayError, text};
 use history::MessageId;
 use overlay::PeerId;
 
@@ -30,14 +30,15 @@ pub fn post(
     text::check(&alert.text).map_err(|_| AlertError::Text)?;
     // Clocks differ, and a post that seems late would change nothing. As a reply, it is known to be the later one.
     let follows = table.ahead_of(|| chat.report_of(alert), now.wall);
-    let send = |author: (PeerId, Name), annotation: &Annotation| {
+    let send = |(author, name): (PeerId, Name), annotation: &Annotation| {
         let mut annotation = annotation.clone();
         annotation.reply_to = follows;
         let (entries, bytes) = group.history().room();
         if entries < RESERVE.0 || bytes < RESERVE.1 {
             return Err(AlertError::Backlog);
         }
-        let sent = group.say_unlisted(author, alert.text.clone(), (Annotation::TAG, &annotation.encode()), now);
+        let draft = Draft { unlisted_name: Some(name), ..annotation.draft(alert.text.clone()) };
+        let sent = group.say(author, draft, now);
         sent.map_err(|error| if matches!(error, SayError::Ended(_)) { AlertError::Ended } else { AlertError::Backlog })
     };
     chat.post_alert(alert, receiver, send, now)

@@ -189,7 +189,7 @@ impl Announcement {
             return true;
         }
         // If the backlog has no room, the next review tries again.
-        let sent = group.say_annotated(group.me().id, self.text.clone(), (Annotation::TAG, &annotation.encode()), now);
+        let sent = group.say(group.me().id, annotation.draft(self.text.clone()), now);
         sent.is_ok()
     }
 }

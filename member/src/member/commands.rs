@@ -30,10 +30,10 @@ impl Member {
         annotation: Option<&Annotation>,
         now: Now,
     ) -> Result<MessageId, SayError> {
-        let Some(annotation) = annotation else { return self.group.say(author, text, now) };
+        let Some(annotation) = annotation else { return self.group.say(author, text.into(), now) };
         let id = match self.chat().original(annotation) {
             Some(original) => original,
-            None => self.group.say_annotated(author, text, (Annotation::TAG, &annotation.encode()), now)?,
+            None => self.group.say(author, annotation.draft(text), now)?,
         };
         // In the same step, so that no crash leaves a message whose file counts as a failed upload.
         self.chat_mut().attach_for(author, id, annotation, now);

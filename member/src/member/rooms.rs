@@ -37,9 +37,7 @@ impl Member {
         now: Now,
     ) {
         let Self { chat, group, edits, durability, outbox, .. } = self;
-        let send = |text, annotation: &Annotation| {
-            group.say_annotated(author, text, (Annotation::TAG, &annotation.encode()), now)
-        };
+        let send = |text, annotation: &Annotation| group.say(author, annotation.draft(text), now);
         // The chat's actions go out before the group's, so the fact about a correction precedes it.
         match chat.get_mut().begin_edit(Person::of(author), message, annotation, body, send, now.instant) {
             Ok(correction) => edits.watch(Some(request), correction, durability, now.instant),

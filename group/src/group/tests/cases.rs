@@ -229,7 +229,7 @@ fn an_entry_finds_room_while_texts_wait_for_some() {
         let now = net.now;
         let group = &mut net.minds.get_mut(&alice).unwrap().group;
         while group.has_room() {
-            group.say(alice, text.clone(), now).unwrap();
+            group.say(alice, text.clone().into(), now).unwrap();
         }
         group.append(1, text.into(), now).unwrap();
     }

@@ -83,8 +83,7 @@ impl Client<'_, '_> {
             if matches!(what, Chat::Upload) {
                 return member.say(author, file.text(), Some(&annotation), now).ok();
             }
-            let content = annotation.encode();
-            let id = member.group_mut().say_annotated(author, file.text(), (Annotation::TAG, &content), now).ok()?;
+            let id = member.group_mut().say(author, annotation.draft(file.text()), now).ok()?;
             member.chat_mut().attach(file.id, id, &annotation, now.instant);
             Some(id)
         })?;
