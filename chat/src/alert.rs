@@ -1,12 +1,12 @@
 //! The messages of hooks, and which of them are copies.
 //!
-//! A sender lists several members, so that it reaches one of them whichever dies. They all pass their copies to one member,
-//! which drops a body that equals the hook's previous one. Each alert's key holds a hash of its body, so every member knows
-//! the previous one, and can take over at any moment.
+//! A sender lists several members, so that it reaches one of them whichever dies. They all pass their copies to one
+//! member, which drops a body that equals the hook's previous one. Each alert's key holds a hash of its body, so every
+//! member knows the previous one, and can take over at any moment.
 //!
-//! During a storm the copies of different alerts interleave. If a sender says which *series* an alert belongs to, the previous
-//! one of that series counts too. That holds only for a copy from another member, because a sender may really repeat itself,
-//! and only across alerts of other series, because one without a series may have resolved it.
+//! During a storm the copies of different alerts interleave. If a sender says which *series* an alert belongs to, the
+//! previous one of that series counts too. That holds only for a copy from another member, because a sender may really
+//! repeat itself, and only across alerts of other series, because one without a series may have resolved it.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
@@ -100,8 +100,8 @@ struct Posted {
 }
 
 impl Alert {
-    /// Creates an alert from the `body` that a sender posted. `series` is the same for alerts that supersede each other,
-    /// or empty.
+    /// Creates an alert from the `body` that a sender posted. `series` is the same for alerts that supersede each
+    /// other, or empty.
     pub fn new(hook: HookId, text: String, (series, body): (&str, &[u8]), random: [u8; 4]) -> Self {
         let hash = |bytes, length| blake3::keyed_hash(&hook.0, bytes).as_bytes()[..length].to_vec();
         let series = if series.is_empty() { vec![0; HASHES.0] } else { hash(series.as_bytes(), HASHES.0) };

@@ -21,7 +21,7 @@ const MAX_PAGE_BYTES: usize = 64 << 10;
 /// The most indexes that a page speaks for. It bounds the work of one read where the history has little chat.
 const MAX_PAGE_INDEXES: u64 = 16_384;
 
-/// The approximate size of a line without its body.
+/// The approximate size of an entry without its body.
 const LINE_OVERHEAD: usize = 128;
 
 /// The chat in a range of indexes.
@@ -52,12 +52,12 @@ impl PageDraft {
         if page.indexes.is_empty() { None } else { Some(Self { page, bytes: 0 }) }
     }
 
-    /// Returns the indexes whose lines the caller must [add](Self::add), the newest first.
+    /// Returns the indexes whose entries the caller must [add](Self::add), the newest first.
     pub fn indexes(&self) -> Range<u64> {
         self.page.indexes()
     }
 
-    /// Adds the next older line, if it is chat. Returns false if the page is full, and so begins after that line.
+    /// Adds the next older entry, if it is chat. Returns false if the page is full, and so begins after that entry.
     pub fn add(&mut self, index: Index, record: &LogRecord) -> bool {
         if !is_archived(&record.body) {
             return true;
@@ -84,7 +84,7 @@ impl PageDraft {
         self.page
     }
 
-    /// Completes the page by looking for those annotations among all lines of the history.
+    /// Completes the page by looking for those annotations among all entries of the history.
     pub fn finish_among<'a>(self, lines: impl Iterator<Item = (MessageId, &'a [u8])>) -> ArchivePage {
         let messages: BTreeSet<MessageId> = self.messages().collect();
         let mut annotations = BTreeMap::new();
@@ -106,12 +106,12 @@ impl ArchivePage {
         self.indexes.clone()
     }
 
-    /// Returns its lines, the newest first.
+    /// Returns its entries, the newest first.
     pub fn lines(&self) -> &[(Index, LogRecord)] {
         &self.lines
     }
 
-    /// Returns the approximate size of its lines.
+    /// Returns the approximate size of its entries.
     pub fn weight(&self) -> usize {
         self.lines.iter().map(|(_, record)| LINE_OVERHEAD + record.body.len()).sum()
     }

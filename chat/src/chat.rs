@@ -1,4 +1,9 @@
 //! The chat of one member: its parts, and the ways between them.
+//!
+//! [`Chat`] owns the facts, the feed of public messages, the known people and the waiting private messages. It passes
+//! each input to the part that it concerns, and carries the consequences to the others. For example, a peer's fact says
+//! that a message is retracted, and the application then gets an [`Update::Retracted`]. The commands are in the folder
+//! `chat`, by subject.
 
 mod accounts;
 mod commands;

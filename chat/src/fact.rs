@@ -90,7 +90,8 @@ pub(crate) enum ExtendedFact {
     /// The greatest of a name counts. Below level 4 the lesser ones stay, because older members never drop one, and
     /// would compare digests for ever.
     Room(Room),
-    /// A hook posts to this room, or to the main one. The greatest counts, and the lesser ones stay for the same reason.
+    /// A hook posts to this room, or to the main one. The greatest counts, and the lesser ones stay for the same
+    /// reason.
     HookRoom(HookId, Binding),
     /// This message is a correction.
     Edited(Version, MessageId),
@@ -117,8 +118,8 @@ pub(crate) enum ExtendedFact {
     IssuedAfter(Person, Timestamp),
     /// An account has been paged, so people rely on there being a pager.
     HasPaged,
-    /// A member has removed this identity of an account, and so whoever succeeds it. [`Self::AccountRemoved`] cannot say
-    /// that, because a renewal publishes the same fact.
+    /// A member has removed this identity of an account, and so whoever succeeds it. [`Self::AccountRemoved`] cannot
+    /// say that, because a renewal publishes the same fact.
     RemovedForGood(Person),
     /// This person is removed, which [retires](crate::access::retirements) the guest URLs. The number counts their
     /// removals.

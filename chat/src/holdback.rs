@@ -1,7 +1,8 @@
 //! Older messages wait for the facts of the peers, which may retract them.
 //!
-//! A terminal, a log file or a bot keeps what it was shown once. So a member that joins, or finds its peers again, shows
-//! the messages from before only when it has those peers' facts. They usually arrive first, and then nothing waits.
+//! A terminal, a log file or a bot keeps what it was shown once. So a member that joins, or finds its peers again,
+//! shows the messages from before only when it has those peers' facts. They usually arrive first, and then nothing
+//! waits.
 
 use std::time::{Duration, Instant};
 
@@ -14,8 +15,8 @@ use crate::output::{ChatObservation, Outbox, Output};
 /// The longest wait for facts. The older messages are omitted after it.
 pub const FACTS_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The longest time that a read waits for the messages in a [hole](group::Hole) of the history. Together with the wait for
-/// the facts, it must stay below the time after which the shell gives up.
+/// The longest time that a read waits for the messages in a [hole](group::Hole) of the history. Together with the wait
+/// for the facts, it must stay below the time after which the shell gives up.
 pub const FILL_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// How long before a contact a message must have been written to count as older. It allows for small errors of clocks.
@@ -78,8 +79,8 @@ impl Holdback {
                 (!peers.is_empty()).then(|| Wait { peers, until, events: Vec::new(), bytes: 0, has_earlier: false });
         }
         let Some(wait) = &mut self.wait else { return vec![(event, false)] };
-        // A live message does not wait for the earlier ones, and they cannot follow it. After a partition it stands behind
-        // the missed ones in any case.
+        // A live message does not wait for the earlier ones, and they cannot follow it. After a partition it stands
+        // behind the missed ones in any case.
         let is_live = matches!(event, Event::Message(_)) && !is_older;
         wait.has_earlier |= is_earlier;
         wait.bytes += event.bytes() + OVERHEAD;

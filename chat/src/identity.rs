@@ -1,16 +1,12 @@
 //! Decides who may take a name, and whom a name means when somebody is to be removed.
 //!
-//! A *member* is a running copy of the program, and a *user* chats through one. A user is either a *guest*, who signs
-//! in from a browser with a token, or a client of the *gateway*, a TCP port for simple chat programs. An *account*
-//! reserves a name for one guest.
-//!
 //! The group's leader only makes sure that no two who are present share a name. Suppose that Ana's laptop, a member
 //! called `ana`, is closed. A guest in a browser could then call himself `ana`, and pass for her. Or he could use the
 //! name and leave, so that `remove ana` would hit him and leave the stolen laptop in the group.
 //!
 //! So a member with a data directory, which returns with the same id, is the *owner* of its name even while it is away.
-//! Two sources say who that is. The group's *register* lists the last member to join under each name, and the removed
-//! (*barred*) members. The *chat* remembers the people that this member has met, and the authors in its history.
+//! Two sources say who that is. The group's register lists the last member to join under each name, and the removed
+//! members. The chat remembers the people that this member has met, and the authors in its history.
 
 use std::time::Instant;
 
@@ -61,8 +57,8 @@ pub fn is_refused(user: PeerId, name: &Name, chat: &Chat, group: &Group) -> bool
     let is_owned =
         || present_role(name.as_str(), chat) == Some(Role::Member) || absent_owner(name, chat, group).is_some();
     let is_imitation = || chat.look_alike(name, Some(Person::of(user))).is_some();
-    // Those three rules bind guests only, but no user at all may pass for a webhook. The names under which webhooks post
-    // end in a special mark.
+    // Those three rules bind guests only, but no user at all may pass for a webhook. The names under which webhooks
+    // post end in a special mark.
     Hook::is_author(name) || (chat.is_guest(Person::of(user)) && (is_special() || is_owned() || is_imitation()))
 }
 

@@ -1,40 +1,50 @@
-//! The chat's features above a [`group::Group`]: rooms, replies, edits, retractions, guests, waiting messages, files and hooks.
+//! The chat above a [`group::Group`]: rooms, replies, edits, guests, private messages, files, alerts and paging.
 //!
 //! This crate is internal to Folkmoot, and may change with any release. Programs use the crate `folkmoot`.
 //!
-//! This crate reads no clock, opens no socket or file, starts no task and draws no random number. The crate `folkmoot`
-//! drives it.
+//! This crate reads no clock, opens no socket or file, starts no task and draws no random number. It says what it needs
+//! as an [`output`], and knows nothing of the crates `member` and `services`.
 //!
-//! The group knows none of these features. To it every message is an ordinary one whose text stands alone, and the rest
-//! travels in two kinds of envelope that it only passes on:
+//! The group knows none of these features. To it every message is an ordinary one whose text stands alone. The rest
+//! travels in annotations, facts and other envelopes, which it only passes on.
+//!
+//! # Terms
 //!
 //! - An [`Annotation`] is the entry just before its message in the history. It names the message replied to, an
 //!   attached file, or the key by which readers recognise a repeat.
-//! - *Facts* are what must hold whatever becomes of the history: retractions, edits, guests, hooks, rooms and the topic. They form a
-//!   set that only grows, which members compare at each contact. So they need no leader or quorum, and neither a merge
+//! - *Facts* are what must hold whatever becomes of the history: retractions, edits, guests, hooks, rooms and the
+//!   topic. They form a set that members compare at each contact. So they need no leader or quorum, and neither a merge
 //!   nor a snapshot can undo one. Those that version 0.1.1 does not know form a second set, the *extended* facts.
-//!
-//! [`Chat`] joins these parts. The module [`mod@file`] describes files, whose bytes never pass through it.
+//! - A *guest* chats in a browser, through a member that is their *home*. An *account* is a guest with a reserved name.
+//! - A *hook* is an incoming webhook: a named token that can only post.
+//! - A person's *record* has their private messages and read marks. Several members hold copies of it.
+//! - A *call* asks that one person be paged about one message. A *pager* is a member that runs a command to do so.
 //!
 //! # Where to read
 //!
-//! - **One member's chat:** `chat` has [`Chat`], and its folder the commands. `action` is what it asks of its driver,
-//!   `message` what it sends to other members, `record` what it keeps on disk, and `update` what the application is
-//!   told.
-//! - **Facts:** `fact` has their kinds, `facts` the two sets and what follows from them, and `gossip` the comparison by
-//!   which they spread.
-//! - **Public messages:** `feed` gives each its `annotation` and drops repeats. `hidden` knows what is retracted, and
-//!   `edits` orders the versions of a message. `rooms` and `topic` have the chat's rooms and its topic. `archive` has the
-//!   pages in which old messages reach a member that lacks them.
-//! - **Erasing:** `erasure` finds the entries of the messages in `retractions`, and `remains` says what is left of them.
-//! - **What a text says:** `syntax` reads its room, its reaction and its alerts. `mention` finds whom it calls, and
-//!   `markup` its code and colours.
-//! - **Private messages:** they wait in the sender's `mailbox` and arrive in an `inbox`. `repeats` recognises one that
-//!   is sent again, and `retention` says how long they last. `people` remembers who is here and who was.
-//! - **Who may chat in a browser:** `guests` decides that, and `accounts` reserves names. `revocations` and `alignment`
-//!   keep out those who have lost their access.
-//! - **Hooks and files:** `hooks` has the tokens that can only post, and `alerts` recognises copies of their messages.
-//!   `file` names and verifies files, and `uploads` tracks them until their message is sent.
+//! The lower tier is [`Chat`], the state of one member's chat, with what it is composed of:
+//!
+//! | modules | subject |
+//! | --- | --- |
+//! | `chat`, `action`, `update` | its commands, what it asks for, and what the application is told |
+//! | `fact`, `facts` | the kinds of facts, how they spread, and what follows from them |
+//! | `messages`, `annotation` | rooms, the topic, edits, retractions and erasure |
+//! | `syntax`, [`mention`], [`markup`] | what a text says |
+//! | `private`, `names` | waiting private messages, and whom a name means |
+//! | `guests`, `access` | who may chat in a browser, and hooks |
+//! | [`mod@file`], `alert` | how files are named and verified, and which alerts are copies |
+//!
+//! The upper tier has the parts that work on both the chat and the group. The crate `member` owns and polls them:
+//!
+//! | modules | subject |
+//! | --- | --- |
+//! | [`layer`], [`holdback`] | the way of the group's events through the chat to the application |
+//! | [`durability`] | the wait until a message or a change would survive the death of this member |
+//! | [`alerts`] | the delivery of hooks' alerts, and the list of the open ones |
+//! | [`people`], [`personal`], [`call`] | a person's devices, their record, and paging |
+//! | [`files`] | three copies of each shared file |
+//! | [`backfill`] | the old messages that a disk lacks |
+//! | [`identity`] | who may take a name |
 
 mod access;
 mod action;

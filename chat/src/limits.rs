@@ -8,8 +8,8 @@ use thiserror::Error;
 
 use crate::file::size;
 
-/// The most guests since the URL was last replaced. A member takes twice as many from others, so that members who filled
-/// the last places at the same time still agree.
+/// The most guests since the URL was last replaced. A member takes twice as many from others, so that members who
+/// filled the last places at the same time still agree.
 pub(crate) const MAX_GUESTS: usize = 10_000;
 
 /// The group has recorded as much as it can, or a guest has used up their share.

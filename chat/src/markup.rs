@@ -29,8 +29,8 @@ pub fn spans(mut text: &str) -> Vec<Span<'_>> {
     spans
 }
 
-/// Removes the escape sequences that colour a program's output. Their last letter would join the next word, and so hide it
-/// from mentions and searches.
+/// Removes the escape sequences that colour a program's output. Their last letter would join the next word, and so hide
+/// it from mentions and searches.
 pub fn without_colours(text: &str) -> String {
     let mut parts = text.split('\x1b');
     let mut plain = parts.next().unwrap_or_default().to_owned();

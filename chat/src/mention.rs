@@ -1,7 +1,7 @@
 //! Whom a message calls.
 //!
-//! A [`Callee`] answers for one reader, and an [`Audience`] for all at once. Both use the same search, so the console, JSON,
-//! `--notify` and the page agree.
+//! A [`Callee`] answers for one reader, and an [`Audience`] for all at once. Both use the same search, so the console,
+//! JSON, `--notify` and the page agree.
 
 mod audience;
 mod prose;
@@ -37,8 +37,8 @@ pub struct Callee {
 }
 
 impl Callee {
-    /// Creates a reader. `is_here` says whether somebody of a name is in the chat. One who has left no longer counts, or a
-    /// passing guest could silence `@all` for good.
+    /// Creates a reader. `is_here` says whether somebody of a name is in the chat. One who has left no longer counts,
+    /// or a passing guest could silence `@all` for good.
     pub fn new(id: PeerId, name: Name, is_here: impl Fn(&str) -> bool) -> Self {
         Self { id, name, namesakes: EVERYONE.into_iter().filter(|word| is_here(word)).collect() }
     }
@@ -82,7 +82,8 @@ impl Callee {
     }
 }
 
-/// Returns the words of a text that may call somebody, such as `@all` and `@bob,`, for a summary that must call them too.
+/// Returns the words of a text that may call somebody, such as `@all` and `@bob,`, for a summary that must call them
+/// too.
 pub fn calling_words(text: &str) -> BTreeSet<String> {
     let prose = prose(text);
     let starts =
@@ -126,7 +127,8 @@ fn joins(edge: char, neighbour: char) -> bool {
     is_part_of_a_name(neighbour) && (is_unspaced(edge) || !is_unspaced(neighbour))
 }
 
-/// Returns true for the scripts that put no space beside a name: Thai, Lao, Burmese, Khmer, Japanese, Chinese and Korean.
+/// Returns true for the scripts that put no space beside a name: Thai, Lao, Burmese, Khmer, Japanese, Chinese and
+/// Korean.
 fn is_unspaced(c: char) -> bool {
     matches!(c, '\u{e00}'..='\u{eff}' | '\u{1000}'..='\u{109f}' | '\u{1780}'..='\u{17ff}' | '\u{3005}'..='\u{9fff}'
         | '\u{ac00}'..='\u{d7af}' | '\u{f900}'..='\u{faff}' | '\u{20000}'..='\u{3ffff}')

@@ -2,9 +2,8 @@
 //!
 //! Two copies of any of this can be merged in any order, so members exchange it without a leader or a quorum.
 //!
-//! A *guest* chats in a browser through a member, which is their *home*. A *call* is a mention, a reply or a private
-//! message. If none of a guest's devices reports what is read, a delivered message does not count as unread, or their
-//! record would fill up for good.
+//! If none of a guest's devices reports what is read, a delivered message does not count as unread, or their record
+//! would fill up for good.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -141,7 +140,8 @@ impl Entry {
         self.text = String::new();
     }
 
-    /// Returns true once the text is deleted. The rest stays for a while, so that no older copy brings the message back.
+    /// Returns true once the text is deleted. The rest stays for a while, so that no older copy brings the message
+    /// back.
     pub(crate) fn is_tombstone(&self) -> bool {
         self.text.is_empty()
     }

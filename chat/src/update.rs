@@ -52,8 +52,8 @@ pub enum Update {
     },
     /// The member of this name has taken down somebody else's message. [`Retracted`](Self::Retracted) follows.
     TakenDown(MessageId, Name),
-    /// So many messages from before this member joined or returned are not shown, because it did not learn in time which
-    /// of them are retracted. The history has them. A reader of events gets [`Event::Skipped`].
+    /// So many messages from before this member joined or returned are not shown, because it did not learn in time
+    /// which of them are retracted. The history has them. A reader of events gets [`Event::Skipped`].
     Omitted(u64),
     /// The chat has this topic now. A member also reports the one that it finds when it joins.
     Topic(Topic),
@@ -62,8 +62,8 @@ pub enum Update {
     Record(Person),
     /// A room is new or has changed.
     Room(Room),
-    /// A message replaces these earlier versions, the original first. It usually follows at once, with the same ids in its
-    /// [annotation](Annotation::replaces), and then they are [retracted](Self::Retracted).
+    /// A message replaces these earlier versions, the original first. It usually follows at once, with the same ids in
+    /// its [annotation](Annotation::replaces), and then they are [retracted](Self::Retracted).
     Edited(MessageId, Vec<MessageId>),
     /// The history has brought the names of people who are away.
     #[doc(hidden)]

@@ -1,8 +1,8 @@
 //! Accounts: guests whose names are reserved.
 //!
 //! An account is an ordinary registration, whose token older members honour, and an extended fact that is bound to it.
-//! That fact outlasts the registration, so a *lapsed* account is still paged, and a member can confirm or renew its
-//! link.
+//! That fact outlasts the registration, so an account whose guest URL has ended is still paged, and a member can
+//! confirm or renew its link.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -117,7 +117,8 @@ pub(crate) struct Accounts {
     pub(crate) issued_after: BTreeSet<(Person, Timestamp)>,
     /// The secrets from and to which links were confirmed.
     pub(crate) rotations: BTreeSet<([u8; 5], [u8; 5])>,
-    /// Each `web close` has a random number, and `web open` undoes only those that it knows. So a concurrent close wins.
+    /// Each `web close` has a random number, and `web open` undoes only those that it knows. So a concurrent close
+    /// wins.
     pub(crate) closings: BTreeSet<u64>,
     pub(crate) undone_closings: BTreeSet<u64>,
     pub(crate) retirements: Retirements,

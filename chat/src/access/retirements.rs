@@ -1,7 +1,7 @@
 //! Keeps a removed person from coming back by the guest URL.
 //!
-//! Everybody in the chat can see the guest URL. So when Ana is removed, it is *retired*: it admits no newcomer any more,
-//! while those who came by it stay. A member then issues a fresh one.
+//! Everybody in the chat can see the guest URL. So when Ana is removed, it is *retired*: it admits no newcomer any
+//! more, while those who came by it stay. A member then issues a fresh one.
 //!
 //! Naming the retired URLs would not do. Suppose that in a partition Ben is removed on the other side, where Ana still
 //! is. She sees the URL that replaces his, of which her remover has never heard. So each URL says which removals its

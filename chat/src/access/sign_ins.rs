@@ -9,8 +9,8 @@
 //! new round, which is a grant too. Her first link belongs to round 0.
 //!
 //! These facts must not grow with each sign-in. So a member has a few *slots* for each person, and a new grant replaces
-//! an ended one. Only that member fills its slots, so two sign-ins on both sides of a partition never replace each other.
-//! See decision 47 in `docs/decisions`.
+//! an ended one. Only that member fills its slots, so two sign-ins on both sides of a partition never replace each
+//! other. See decision 47 in `docs/decisions`.
 
 use std::collections::{BTreeMap, BTreeSet};
 

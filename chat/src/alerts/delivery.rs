@@ -36,6 +36,7 @@ const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(4);
 /// The most unanswered alerts at a poster that still takes those of other members.
 const MAX_SERVED: usize = 2048;
 
+/// The alerts of hooks that are on their way through this member, from their arrival until they are stored.
 #[derive(Clone, Debug)]
 pub struct Alerts {
     /// The alerts from senders that have no poster yet.
@@ -84,6 +85,7 @@ enum Caller {
 }
 
 impl Alerts {
+    /// Creates the part without any alert. `seed` is for its requests to other members.
     pub fn new(seed: u64) -> Self {
         Self {
             received: VecDeque::new(),
@@ -131,6 +133,7 @@ impl Alerts {
         caller.answer(outcome, outbox);
     }
 
+    /// Returns true if no alert waits for a poster, for its answer, or to be posted here.
     pub fn is_idle(&self) -> bool {
         self.received.is_empty() && self.queue.is_empty() && self.forwarded.is_idle()
     }
@@ -177,6 +180,8 @@ impl Alerts {
         false
     }
 
+    /// Returns the earliest time at which an alert stops waiting for an arriving member, or a request to a poster is
+    /// due.
     pub fn poll_timeout(&self) -> Option<Instant> {
         let waiting = [self.received.front().map(|first| first.since), self.queue.front().map(|first| first.since)];
         let released = waiting.into_iter().flatten().map(|since| since + posting::ARRIVAL_TIMEOUT);

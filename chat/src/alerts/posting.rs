@@ -19,6 +19,8 @@ const RESERVE: (u64, usize) = (200, 3 * text::MAX_TEXT_BYTES);
 /// The longest time for which an alert waits for a member that is arriving.
 pub(super) const ARRIVAL_TIMEOUT: Duration = Duration::from_secs(1);
 
+/// Posts an alert as a message of its hook, unless it is a copy, and returns the message's id. `receiver` is the member
+/// that got it from the sender. Part of the backlog is left to people, so that a storm cannot silence them.
 pub fn post(
     alert: &Alert,
     receiver: PeerId,
@@ -44,8 +46,8 @@ pub fn post(
     chat.post_alert(alert, receiver, send, now)
 }
 
-/// Returns true if an alert that has waited `since` then should wait some more. While a member arrives, only some of the
-/// others know that it has a page, and it may not know the hook. Copies would then end up at different posters.
+/// Returns true if an alert that has waited `since` then should wait some more. While a member arrives, only some of
+/// the others know that it has a page, and it may not know the hook. Copies would then end up at different posters.
 pub(super) fn must_wait(since: Instant, chat: &Chat, group: &Group, now: Instant) -> bool {
     let is_introduced = |peer| {
         // A peer's facts can overtake its hello, without which it cannot be asked to post.

@@ -45,7 +45,7 @@ impl Offer {
 ///
 /// # Panics
 ///
-/// An offer leads to indexes that nobody wants, or an accepted page has lines outside them.
+/// An offer leads to indexes that nobody wants, or an accepted page has messages outside them.
 pub fn fuzz(bytes: &[u8]) {
     let _ = overlay::decode::<Request>(bytes);
     let Ok(offer) = overlay::decode::<Offer>(bytes) else { return };

@@ -5,7 +5,7 @@
 //!
 //! 1. b asks it what it has, as b asks every member that comes into reach. The answer is a's *offer*.
 //! 2. b asks for #1 to #90, and gets the newest [page](ArchivePage) of those, together with a fresh offer.
-//! 3. Once its disk has that page, b asks for the next, until nobody offers anything that it [wants](wanted).
+//! 3. Once its disk has that page, b asks for the next, until nobody offers anything that it wants.
 //!
 //! Only the disk records the progress, so after a crash the member simply asks for what it still lacks. The pages go to
 //! the disk and nowhere else: they cause no events, and affect no hash, vote or state
@@ -41,8 +41,8 @@ use crate::output::{ChatDiskAction, Outbox, Output};
 /// The longest wait for an answer. On a thin link, a page takes many seconds.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// How long a peer that has not answered yet is assumed to have everything. It is shorter than a read's wait for missing
-/// messages, so that a peer which never answers makes no read fail.
+/// How long a peer that has not answered yet is assumed to have everything. It is shorter than a read's wait for
+/// missing messages, so that a peer which never answers makes no read fail.
 const OFFER_TIMEOUT: Duration = Duration::from_millis(1500);
 
 /// The first pause before a peer that had nothing to give is asked again. Each further pause is twice as long.
@@ -51,6 +51,7 @@ const FIRST_PAUSE: Duration = Duration::from_millis(250);
 /// The longest of those pauses.
 const MAX_PAUSE: Duration = Duration::from_secs(16);
 
+/// Fetches the old messages that this member's disk lacks, and serves those that other members lack.
 #[derive(Clone, Debug)]
 pub struct Backfill {
     /// `None` without a disk.
@@ -68,7 +69,7 @@ struct Source {
     stage: Stage,
     /// Its latest offer, without the page.
     offer: Option<Offer>,
-    /// The end of the [adaptive timeout](OFFER_TIMEOUT) with its first answer.
+    /// The end of the [wait](OFFER_TIMEOUT) for its first answer.
     awaited_until: Option<Instant>,
     pause: Duration,
 }
@@ -168,6 +169,7 @@ impl Backfill {
         self.rpc.handle_input(input)
     }
 
+    /// Returns true if no peer may have wanted messages, no request is under way, and no peer waits for a page.
     pub fn is_idle(&self) -> bool {
         self.sources.is_empty() && self.rpc.is_idle() && self.server.is_idle()
     }
@@ -187,6 +189,7 @@ impl Backfill {
         !outbox.is_empty()
     }
 
+    /// Returns the earliest time at which a request, a pause or the wait for a peer's first answer ends.
     pub fn poll_timeout(&self) -> Option<Instant> {
         let mut earliest = self.rpc.poll_timeout();
         for source in self.sources.values() {

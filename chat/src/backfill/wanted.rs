@@ -1,8 +1,8 @@
 //! Which of its gaps a member wants to fill, given its `--keep`.
 //!
 //! A member must not fetch what it would delete again. So it has a *floor*, an index up to which it wants nothing. The
-//! floor rises when the member deletes old entries, when it meets messages that are too old, and when it is nearly full.
-//! It is not stored, so a member that restarts with a larger limit fetches more.
+//! floor rises when the member deletes old entries, when it meets messages that are too old, and when it is nearly
+//! full. It is not stored, so a member that restarts with a larger limit fetches more.
 
 use std::time::Duration;
 

@@ -105,7 +105,8 @@ impl Chat {
         self.guests().current_id(user, self.me)
     }
 
-    /// Refuses a reserved name for a private message if somebody else has it too, since a guess could hit the wrong one.
+    /// Refuses a reserved name for a private message if somebody else has it too, since a guess could hit the wrong
+    /// one.
     ///
     /// # Errors
     ///
@@ -137,8 +138,8 @@ impl Chat {
         last.is_some_and(|last| last.role == Role::Guest && Person::of(last.id) != Person::of(user))
     }
 
-    /// Returns the plain guests with the name of an account. They are most likely its owner, from before it was added, and
-    /// could return under that name once it is removed.
+    /// Returns the plain guests with the name of an account. They are most likely its owner, from before it was added,
+    /// and could return under that name once it is removed.
     pub(super) fn earlier_visits(&self, person: Person) -> Vec<Person> {
         let guests = self.guests();
         let owner = guests.accounts.get(person).and_then(|account| guests.reserved(account.name.as_str()));

@@ -199,8 +199,8 @@ impl Chat {
         }
     }
 
-    /// Makes a random token that of a guest URL. If it `replaces` the others, it revokes every URL and guest that was issued
-    /// without knowing of it.
+    /// Makes a random token that of a guest URL. If it `replaces` the others, it revokes every URL and guest that was
+    /// issued without knowing of it.
     pub fn issue_link(&mut self, token: Token, replaces: bool, now: Instant) -> Receipt {
         let mut receipt = if replaces {
             self.with_facts(now, |facts, actions| facts.replace_link(token, actions, now))
@@ -217,8 +217,8 @@ impl Chat {
         receipt
     }
 
-    /// Keeps newcomers out of the guest URLs that a removed member knows. It may have been removed and let back in before.
-    /// A removal that `is_repeated` retires no further URL.
+    /// Keeps newcomers out of the guest URLs that a removed member knows. It may have been removed and let back in
+    /// before. A removal that `is_repeated` retires no further URL.
     pub fn retire_links_of_member(&mut self, member: PeerId, is_repeated: bool, now: Instant) -> Receipt {
         let person = Person::of(member);
         let number = self.guests().accounts.retirements.count(person).saturating_sub(is_repeated.into());

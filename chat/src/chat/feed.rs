@@ -69,8 +69,8 @@ impl Feed {
         annotation.map_or(Verdict::Pass, Verdict::Annotate)
     }
 
-    /// Notes a confirmation. If it is that of a repeat, returns the fact that hides the repeat in the history. That must
-    /// wait until now, because an unconfirmed original might never get there.
+    /// Notes a confirmation. If it is that of a repeat, returns the fact that hides the repeat in the history. That
+    /// must wait until now, because an unconfirmed original might never get there.
     pub(crate) fn handle_confirmed(&mut self, id: MessageId) -> Option<Fact> {
         let key = self.key(id)?;
         let first = *self.keys.get_mut(&key)?.confirmed.get_or_insert(id);

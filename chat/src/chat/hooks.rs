@@ -66,7 +66,8 @@ impl Chat {
         Ok(ids.into_iter().map(|id| self.publish_extended(&ExtendedFact::HookRevoked(id), now)).collect())
     }
 
-    /// Confirms that every [restored](Self::restored_hooks) hook with a name is still wanted. Returns a receipt for each.
+    /// Confirms that every [restored](Self::restored_hooks) hook with a name is still wanted. Returns a receipt for
+    /// each.
     ///
     /// # Errors
     ///
@@ -108,8 +109,9 @@ impl Chat {
         self.alerts.expect_retry(alert, now);
     }
 
-    /// Gives an alert the label of its hook's room. A label that it has already counts only if it `is_placed`, which means
-    /// that another member has done this before. Otherwise it comes from the sender, who must not choose the room.
+    /// Gives an alert the label of its hook's room. A label that it has already counts only if it `is_placed`, which
+    /// means that another member has done this before. Otherwise it comes from the sender, who must not choose the
+    /// room.
     pub fn place_alert(&self, alert: &mut Alert, is_placed: bool) {
         if !is_placed || label::split(&alert.text).is_none() {
             alert.text = self.rooms().place_alert(&alert.text, self.facts.hooks().room(alert.hook));

@@ -95,8 +95,8 @@ impl Chat {
         self.guests().registration(person).is_some()
     }
 
-    /// Returns the last id of the guest whom a name or an id means, unless somebody else has that name now. A guest who is
-    /// not removed yet goes before one who is.
+    /// Returns the last id of the guest whom a name or an id means, unless somebody else has that name now. A guest who
+    /// is not removed yet goes before one who is.
     pub fn find_guest(&self, name: &str) -> Option<PeerId> {
         if self.guests().reserved(name).is_some() && !self.is_ambiguous(name) {
             return self.resolve(name).map(|known| known.id);
@@ -209,7 +209,8 @@ impl Chat {
         peer == self.me || self.facts.has_reached(peer, receipt) == Some(true)
     }
 
-    /// Returns the members that are not known to have a change: those here, and those away that may return as they were.
+    /// Returns the members that are not known to have a change: those here, and those away that may return as they
+    /// were.
     pub fn unreached(&self, receipt: Receipt, now: Timestamp) -> BTreeSet<Name> {
         let is_recent = |known: &&Known| {
             Duration::from_millis(now.as_millis().saturating_sub(known.seen.as_millis())) < MISSED_FOR

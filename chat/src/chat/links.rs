@@ -1,22 +1,17 @@
 //! Lets an account outlive its sign-in link: a confirmation keeps the link, and a renewal replaces it.
 //!
-//! A *member* is a running copy of the program, and a *guest* chats through one in a browser. The members share a
-//! *secret*, and issue *guest URLs* under it, by which guests come in.
+//! Ana has an account, and her personal link contains the token with which she signs in. The token works while her
+//! registration ties it to a valid guest URL. That URL ends when it is replaced, or when the group drops the secret
+//! under which it was issued. Her account has then lapsed. It does not carry over by itself, because only a person can
+//! tell a routine rotation of the secret from a theft. A member has two ways to keep her:
 //!
-//! Ana is a guest. Her *account* reserves her name, and her *link* contains the token with which she signs in. The
-//! token works while she has a *registration*, a record that ties it to a guest URL. That URL ends when it is replaced,
-//! or when the group drops the secret under which it was issued. Her account has then *lapsed*. It does not carry over
-//! by itself, because only a person can tell a routine *rotation* of the secret from a theft. A member has two ways to
-//! keep her:
-//!
-//! - [`Chat::confirm_accounts`] moves her registration to a guest URL of the *lasting* secret, the one that will
-//!   remain. Her link goes on working.
+//! - [`Chat::confirm_accounts`] moves her registration to a guest URL of the secret that will remain. Her link goes on
+//!   working.
 //! - [`Chat::renew_account`] gives her a new token, and so a new identity that inherits her private messages. Her old
 //!   link is revoked.
 //!
-//! Both publish *facts*, records that members pass on without a quorum. A `ExtendedFact` is a fact of a kind that
-//! version 0.1.1 only passes on. A [`Receipt`] lets the caller ask who has got a fact. See decision 34 in
-//! `docs/decisions`.
+//! Both publish facts, so they need no quorum. Version 0.1.1 only passes on those that are an `ExtendedFact`. A
+//! [`Receipt`] lets the caller ask who has got a fact. See decision 34 in `docs/decisions`.
 
 use std::time::Instant;
 
@@ -95,7 +90,7 @@ impl Chat {
     }
 
     /// Gives an account a random token under the guest URL `link`, and ends its earlier one. Without `is_moderator` it
-    /// keeps its role. A *moderator* may manage rooms and take down messages.
+    /// keeps its role.
     ///
     /// # Errors
     ///

@@ -1,9 +1,9 @@
 //! Finds the name that a new one could be mistaken for.
 //!
-//! Suppose that Ana has an account, and a visitor joins as `аna`, whose first letter is Cyrillic. The two names differ, but
-//! no reader can see that, and a private message for Ana would go to whichever the writer happens to click. Unicode's
-//! [security standard](https://www.unicode.org/reports/tr39/#Confusable_Detection) gives each text a *skeleton*, which is
-//! the same for texts that look alike.
+//! Suppose that Ana has an account, and a visitor joins as `аna`, whose first letter is Cyrillic. The two names differ,
+//! but no reader can see that, and a private message for Ana would go to whichever the writer happens to click.
+//! Unicode's [security standard](https://www.unicode.org/reports/tr39/#Confusable_Detection) gives each text a
+//! *skeleton*, which is the same for texts that look alike.
 
 use group::Name;
 use unicode_security::skeleton;
@@ -13,8 +13,8 @@ use crate::id::Person;
 use crate::names::directory::Role;
 
 impl Chat {
-    /// Returns a different name that looks like this one, if it belongs to an account, to a member with a data directory, or
-    /// to somebody who is here. The names of `asker` do not count.
+    /// Returns a different name that looks like this one, if it belongs to an account, to a member with a data
+    /// directory, or to somebody who is here. The names of `asker` do not count.
     pub fn look_alike(&self, name: &Name, asker: Option<Person>) -> Option<Name> {
         let mut holders = Vec::new();
         for account in self.guests().all_accounts() {

@@ -1,12 +1,12 @@
 //! Works out whom a name means, above all as the recipient of a private message.
 //!
-//! That is easy while somebody of that name is here. For a person who is away there are two sources: the people whom this
-//! member has *met*, that is, seen connected, and the *authors* of the messages in its history. The history is the weaker
-//! one, because it records no renames.
+//! That is easy while somebody of that name is here. For a person who is away there are two sources: the people whom
+//! this member has *met*, that is, seen connected, and the *authors* of the messages in its history. The history is the
+//! weaker one, because it records no renames.
 //!
 //! Suppose that Ana's member has just joined, and she writes to `dee`, who is away. If one person in the history has
-//! written as `dee`, the message waits for that person. If two people have, and either could return, the name is refused
-//! as ambiguous, and Ana gets both ids to choose from. A private text must not reach the wrong person.
+//! written as `dee`, the message waits for that person. If two people have, and either could return, the name is
+//! refused as ambiguous, and Ana gets both ids to choose from. A private text must not reach the wrong person.
 //!
 //! The rules depend on a person's [`Role`]. Only members with a data directory and guests can be recognised on their
 //! return, so nobody else has a claim to a name once they have left.
@@ -21,7 +21,8 @@ use crate::id::Person;
 use crate::names::ambiguity::{AmbiguousName, Candidate};
 use crate::names::directory::{Known, Role};
 
-/// How likely a name is to mean one of the people who have had it. The fields are compared in order, and greater is likelier.
+/// How likely a name is to mean one of the people who have had it. The fields are compared in order, and greater is
+/// likelier.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Likelihood {
     is_not_removed: bool,

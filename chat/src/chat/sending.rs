@@ -2,19 +2,22 @@
 //!
 //! Suppose that Ana writes to Ben, whose laptop is closed. Her member is then responsible for the message:
 //!
-//! 1. [`Chat::keep`] works out whom `ben` means, and stores the message in the *mailbox*, the queue of outgoing messages.
-//! 2. When Ben is back, [`Chat::poll_deliveries`] hands the message to the caller, which sends it. This crate does no I/O.
+//! 1. [`Chat::keep`] works out whom `ben` means, and stores the message in the *mailbox*, the queue of outgoing
+//!    messages.
+//! 2. When Ben is back, [`Chat::poll_deliveries`] hands the message to the caller, which sends it. This crate does no
+//!    I/O.
 //! 3. [`Chat::handle_delivered`] takes the outcome. After a failure the message stays, and is tried again. After a
 //!    success, or when it has waited too long, it is deleted. Ana hears of each outcome through an [`Update::Kept`].
 //!
-//! A message waits only for somebody who can be recognised on their return. If Ben had no data directory, the next `ben`
-//! might be another person. So Ana could write to him only while he is here, and her message would expire if he left.
+//! A message waits only for somebody who can be recognised on their return. If Ben had no data directory, the next
+//! `ben` might be another person. So Ana could write to him only while he is here, and her message would expire if he
+//! left.
 //!
 //! Meanwhile a copy may be *deposited* with another member, which can deliver it while Ana's member is off too.
 //!
-//! Ana's client may also send the same message twice, for example because the answer to its first request was lost. If it
-//! gives the message a key, the *fingerprint* of author, recipient, key and text identifies the repeat in a deduplication
-//! table, so that Ben gets it only once.
+//! Ana's client may also send the same message twice, for example because the answer to its first request was lost. If
+//! it gives the message a key, the *fingerprint* of author, recipient, key and text identifies the repeat in a
+//! deduplication table, so that Ben gets it only once.
 
 use std::time::Duration;
 
@@ -32,8 +35,8 @@ use crate::private::retention::{LIFETIME, UNREAD_LIFETIME};
 use crate::update::Update;
 
 impl Chat {
-    /// Takes a private message, under an id of this run, that waits for as long as its recipient is away. `to` is a name
-    /// or an id.
+    /// Takes a private message, under an id of this run, that waits for as long as its recipient is away. `to` is a
+    /// name or an id.
     ///
     /// # Errors
     ///
@@ -109,13 +112,15 @@ impl Chat {
         self.report(delivered);
     }
 
-    /// Enters a message with a key into the deduplication table, or updates its entry for another attempt to deliver it.
+    /// Enters a message with a key into the deduplication table, or updates its entry for another attempt to deliver
+    /// it.
     pub fn remember_sending(&mut self, fingerprint: Fingerprint, first: FirstSending) {
         let changed_rows = self.repeats.remember(fingerprint, first);
         self.actions.store(changed_rows);
     }
 
-    /// Tells the authors what has become of their messages, and deletes the stored rows of those that have stopped waiting.
+    /// Tells the authors what has become of their messages, and deletes the stored rows of those that have stopped
+    /// waiting.
     pub(super) fn report(&mut self, outcomes: impl IntoIterator<Item = Kept>) {
         self.actions.store(self.mailbox.take_deletions());
         for kept in outcomes {

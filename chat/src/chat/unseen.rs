@@ -3,8 +3,8 @@
 //! Once a member has confirmed a private message, its sender deletes it. If the member then stopped before anybody had
 //! looked, the message would be lost. So it is stored in an *inbox*, from which the next run can show it again.
 //!
-//! Who must read it depends on the front end. For a program, it is enough that [`Chat::mark_seen`] says that the message
-//! was passed on. But a terminal may print Ana's message while Ben is at lunch. So it uses
+//! Who must read it depends on the front end. For a program, it is enough that [`Chat::mark_seen`] says that the
+//! message was passed on. But a terminal may print Ana's message while Ben is at lunch. So it uses
 //! [`Chat::receive_for_person`], and the message stays until [`Chat::mark_read`] says that Ben has seen it.
 
 use group::{Now, Private};

@@ -1,4 +1,8 @@
 //! Files between their arrival and their message, and the limits on what each guest adds.
+//!
+//! A file is stored before the message that announces it is sent, so it must be tracked in between: it already counts
+//! against its guest's quota, and the next run must find it if this one ends first. Each file and each retraction is
+//! also a fact that every member keeps for good, so a guest may add only so many at once.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -54,8 +58,8 @@ impl Uploads {
         self.shares.take(guest, now).then_some(()).ok_or(Full::Share)
     }
 
-    /// Checks that a guest's quota has room for a file, beside their earlier files and those under way. One that has its
-    /// size and `key` is probably the same file, sent again.
+    /// Checks that a guest's quota has room for a file, beside their earlier files and those under way. One that has
+    /// its size and `key` is probably the same file, sent again.
     pub(crate) fn check_quota<'a>(
         &self,
         guest: Person,

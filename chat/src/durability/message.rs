@@ -1,8 +1,9 @@
 //! The verdict on a message: whether it would survive the death of this member.
 //!
 //! It would if it is on a working disk, here or at a peer. That needs no quorum, because alerts matter most when hosts
-//! are down. Only a member without a data directory may rely on a peer's memory, or on nothing at all if it is the whole
-//! group. Once every disk in reach has failed, memory does not count: the operator is about to restart those members.
+//! are down. Only a member without a data directory may rely on a peer's memory, or on nothing at all if it is the
+//! whole group. Once every disk in reach has failed, memory does not count: the operator is about to restart those
+//! members.
 
 use std::time::{Duration, Instant};
 

@@ -33,6 +33,7 @@ const MAX_PEER_WAITS: usize = 1_024;
 /// The number of a wait, which also identifies its write and its questions.
 pub(crate) type Ticket = u64;
 
+/// The waits for messages and changes to be stored, at this member or at a peer.
 #[derive(Clone, Debug)]
 pub struct Durability {
     has_disk: bool,
@@ -67,7 +68,7 @@ enum Subject {
     PeerMessage(Message, Requester),
 }
 
-/// The end of the wait for a message that another part has [posted](Durability::watch_posted).
+/// The end of the wait for a message that another part has posted.
 #[derive(Clone, Copy, Debug)]
 pub struct Verdict {
     pub(crate) ticket: Ticket,
@@ -76,6 +77,7 @@ pub struct Verdict {
 }
 
 impl Durability {
+    /// Creates the part without any wait. `seed` is for its requests to other members.
     pub fn new(has_disk: bool, seed: u64) -> Self {
         Self {
             has_disk,
@@ -135,12 +137,13 @@ impl Durability {
         }
     }
 
+    /// Returns true if nothing is waited for, and no question to a peer is under way.
     pub fn is_idle(&self) -> bool {
         self.waits.is_empty() && self.disk_questions.is_idle() && self.memory_questions.is_idle()
     }
 
-    /// Advances every wait, and returns the verdicts for other parts. Call it only after all records and messages so far
-    /// have gone out to the disk, or a write would not cover them.
+    /// Advances every wait, and returns the verdicts for other parts. Call it only after all records and messages so
+    /// far have gone out to the disk, or a write would not cover them.
     pub fn poll(&mut self, chat: &Chat, group: &Group, outbox: &mut Outbox, now: Now) -> Vec<Verdict> {
         self.take_answers(now.instant);
         let Self { has_disk, waits, unstored, disk_questions, memory_questions, .. } = self;
@@ -175,6 +178,7 @@ impl Durability {
         verdicts
     }
 
+    /// Returns the earliest time at which a wait has its deadline, ends a pause, or must deal with a silent peer.
     pub fn poll_timeout(&self) -> Option<Instant> {
         let pauses = self.waits.values().filter_map(|wait| wait.progress.poll_timeout());
         let deadlines = self.waits.values().filter_map(|wait| wait.subject.deadline());

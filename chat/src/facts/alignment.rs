@@ -1,21 +1,17 @@
 //! Makes sure that somebody whose account was removed stays out, even in a group with members of version 0.1.2.
 //!
-//! An *account* is the lasting identity of a *guest*, who chats in a browser and signs in with a token. Guests come in
-//! by the shared *guest URL*.
+//! Every version understands the released set of facts, while older versions only pass on the extended set. Shutting
+//! out Ben, who has an account, takes a fact in each:
 //!
-//! Members pass *facts*, small records outside the log, to each other in two sets. Every version understands the
-//! *released* set, while the *later* set has kinds that older versions only pass on. Shutting out Ben, who has an
-//! account, takes a fact in each:
+//! - The revocation (released) ends his registration, without which his token does not work. All versions obey it, but
+//!   it is wiped, with all registrations, when the guest URL is replaced.
+//! - The removal (extended) ends his account for good. Version 0.1.2 neither publishes nor obeys it.
 //!
-//! - The *revocation* (released) ends his *registration*, the record that makes his token work. All versions obey it,
-//!   but it is wiped, with all registrations, when the guest URL is replaced.
-//! - The *removal* (later) ends his account for good. Version 0.1.2 neither publishes nor obeys it.
+//! If Ben is shut out at a member of 0.1.2 and the URL is then replaced, his account would look merely lapsed, like any
+//! whose registration has ended with the URL, and `person confirm` would let him back in. So this module reviews each
+//! person about whom there is news, and supplies the fact that is missing.
 //!
-//! If Ben is shut out at a member of 0.1.2 and the URL is then replaced, his account would look merely *lapsed*, like
-//! any whose registration has ended with the URL, and `person confirm` would let him back in. So this module reviews
-//! each person about whom there is news, and supplies the fact that is missing.
-//!
-//! A member that has not heard of Ben's removal may *renew* his account, which gives it a new token and a new identity.
+//! A member that has not heard of Ben's removal may renew his account, which gives it a new token and a new identity.
 //! The first member that knows of both removes the new identity too, with facts that every version obeys.
 //!
 //! A revocation alone never leads to a removal. A renewal also revokes the old token, and this member may have yet to

@@ -1,4 +1,9 @@
 //! Anti-entropy: members compare digests of a set of facts until they are equal.
+//!
+//! A broadcast misses the members that are away, so each member must be able to find out what a peer lacks. The set is
+//! divided into buckets, and its digest has the XOR of the facts' hashes for each. For example, Ben's member returns
+//! and has missed one retraction. Its digest differs from Ana's in one bucket, so her member sends only the facts of
+//! that bucket. A group that agrees sends nothing.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::{Duration, Instant};

@@ -102,8 +102,8 @@ impl Hidden {
             .filter(|sent| !self.is_retracted((sent.message, sent.key)))
     }
 
-    /// Returns the messages that are known to bring a guest's files, and are not retracted. Those that a member of version
-    /// 0.1.1 took are known by their keys.
+    /// Returns the messages that are known to bring a guest's files, and are not retracted. Those that a member of
+    /// version 0.1.1 took are known by their keys.
     pub(crate) fn messages_with_files(&self, guest: Person) -> BTreeSet<Keyed> {
         let keyed = self.files_by_key.range((guest, MessageKey([0; 16]))..=(guest, MessageKey([u8::MAX; 16])));
         let keyed = keyed.flat_map(|(key, files)| files.iter().map(|(_, id)| (*id, Some(*key))));

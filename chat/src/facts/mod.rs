@@ -1,6 +1,12 @@
 //! The two sets of facts, and what follows from them. Members that have taken the same facts, in any order, agree.
 //!
-//! The *released* set is that of version 0.1.1, whose kinds and size are fixed. The *later* set takes everything else.
+//! The *released* set is that of version 0.1.1, whose kinds and size are fixed. The *extended* set takes everything
+//! else.
+//!
+//! Suppose that Ana retracts a message while her member is cut off. The retraction must take effect at once, and hold
+//! whichever history wins later, so it cannot be an entry of the log. Her member adds it to a set instead, and `gossip`
+//! spreads that when the peers are back. This file applies each fact to the state that it concerns, such as the hidden
+//! messages, the guests or the rooms, and collects a [`Change`] for the chat to act on.
 
 mod alignment;
 mod diagnostics;
@@ -39,7 +45,7 @@ use crate::messages::edits::Edits;
 use crate::messages::rooms::{Room, RoomList};
 use crate::messages::topic::Topic;
 
-/// The number of buckets of each set. The later one has more, because it has no limit.
+/// The number of buckets of each set. The extended one has more, because it has no limit.
 const BUCKETS: (usize, usize) = (64, 256);
 
 /// The most facts about messages that a member adds to the released set. It takes twice as many from others, so that
@@ -214,7 +220,7 @@ impl Facts {
         is_news
     }
 
-    /// Adds a fact of this member's. One about a message goes into the later set once the released one is full.
+    /// Adds a fact of this member's. One about a message goes into the extended set once the released one is full.
     pub(crate) fn publish(&mut self, fact: Fact, actions: &mut Actions, now: Instant) -> Receipt {
         if self.message_facts >= MAX_MESSAGE_FACTS && !matches!(fact, Fact::Access(..)) {
             return self.publish_extended(&ExtendedFact::Overflow(fact), actions, now);
@@ -249,8 +255,8 @@ impl Facts {
         let link = Fact::Access(generation, Access::Link(token, self.guests.secret()));
         let receipt = Receipt { basic: Some(self.basic.bucket_of(&link)), extended: None };
         let both = [revocation, link];
-        // They go in one message. With only the first a peer would issue a URL of its own, and with only the second it could
-        // not judge this one.
+        // They go in one message. With only the first a peer would issue a URL of its own, and with only the second it
+        // could not judge this one.
         both.iter().for_each(|fact| _ = self.learn(fact, actions, now));
         self.basic.broadcast(&both, actions);
         receipt

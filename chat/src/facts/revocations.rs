@@ -1,8 +1,8 @@
 //! Makes a replacement of the guest URL win against everything that was issued without knowing of it.
 //!
-//! The *guest URL* lets people into the chat in a browser, and `web new` replaces it if it has leaked. That must work
-//! without a quorum, so it spreads as a *fact*, a record that members pass to each other in any order. Every fact about
-//! URLs and guests has a *generation*, and a higher generation voids the lower ones.
+//! `web new` replaces the guest URL if it has leaked. That must work without a quorum, so it spreads as a fact, and
+//! members learn of replacements in any order. Every fact about URLs and guests has a *generation*, and a higher
+//! generation voids the lower ones.
 //!
 //! Counting the replacements would not do. Suppose that in a partition Ana replaces the URL twice, and Ben once on the
 //! other side. Ana's generation 2 would win, and her URL would survive Ben's replacement, of which she never heard.

@@ -47,7 +47,8 @@ impl FileCopies<'_> {
         self.files.handle_extra_copy(outcome, self.chat, self.outbox);
     }
 
-    /// Takes the answer to [`FileAction::FindLacking`], and whether the driver's quota is too small for the largest files.
+    /// Takes the answer to [`FileAction::FindLacking`], and whether the driver's quota is too small for the largest
+    /// files.
     pub fn handle_lacking(&mut self, request: u64, lacking: &[Lack], has_small_quota: bool) {
         self.files.handle_lacking(request, lacking, has_small_quota);
     }

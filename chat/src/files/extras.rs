@@ -1,7 +1,8 @@
 //! The pass in which a laptop takes extra copies of recent small files, so that any two laptops have them all.
 //!
-//! A holder cannot know a file's age or a peer's wishes, so here the member that lacks a copy acts. It uses the repair's
-//! survey and transfer, which older members answer too. The driver deletes an extra copy when it needs the room.
+//! A holder cannot know a file's age or a peer's wishes, so here the member that lacks a copy acts. It uses the
+//! repair's survey and transfer, which older members answer too. The driver deletes an extra copy when it needs the
+//! room.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};

@@ -1,9 +1,10 @@
-//! Keeping three copies of each file: when it is sent, and again after members have come or gone.
+//! Keeps three copies of each file: when it is sent, and again after members have come or gone.
 //!
-//! Both begin with a [survey] of who holds what, followed by a [placement] of the missing copies. The member only
-//! decides who should copy what. Drivers hold the files, answer the questions about them and move their bytes.
+//! Both begin with a survey of who holds what, followed by a placement of the missing copies. The member only decides
+//! who should copy what. Drivers hold the files, answer the questions about them and move their bytes.
 //!
-//! With fixed voters, one copy is on [a voter](crate::fixed_voters). The laptops of a saved group also take [extras].
+//! With fixed voters, one copy is on a voter, because all other hosts may be switched off. The laptops of a saved group
+//! also take extra copies of recent small files.
 
 mod census;
 mod copies;
@@ -42,6 +43,7 @@ use crate::output::FileDescription;
 use crate::output::{ChatAction, ChatAnswer, FileAction, FileCount, Lack, Outbox, Output};
 use crate::setup::Setup;
 
+/// Decides which members copy which shared files, for new files and for those that have lost a copy.
 #[derive(Clone, Debug)]
 pub struct Files {
     has_disk: bool,
@@ -53,8 +55,8 @@ pub struct Files {
     searches: BTreeMap<u64, Search>,
     /// True if this member has a disk, and may store files there.
     takes_copies: bool,
-    /// True once it has lacked no copy. Files then no longer count for its readiness, or the loss of one holder would make
-    /// all others unready.
+    /// True once it has lacked no copy. Files then no longer count for its readiness, or the loss of one holder would
+    /// make all others unready.
     was_complete: bool,
     /// `None` if the driver has not asked for repairs.
     repair: Option<Repair>,
@@ -74,6 +76,7 @@ enum Upload {
 }
 
 impl Files {
+    /// Creates the part. `setup` says whether it repairs lost copies and takes extra ones.
     pub fn new(me: PeerId, has_disk: bool, setup: &Setup, seed: u64) -> Self {
         let extras = (has_disk && setup.takes_extra_copies).then(|| Extras::new(setup.files.expiry));
         let repair = setup.repairs_files.then(|| Repair::new(me, has_disk, extras.is_some()));
@@ -97,6 +100,7 @@ impl Files {
         self.begin_upload(Occasion::Upload(number), File { id, size }, outbox, now);
     }
 
+    /// Stops looking for members to copy the file of the upload with this number.
     pub fn cancel(&mut self, number: u64) {
         self.uploads.remove(&Occasion::Upload(number));
     }
@@ -164,6 +168,7 @@ impl Files {
         self.rpc.handle_input(input)
     }
 
+    /// Takes the answer to [`FileAction::List`]: the files that are here, each with its size in bytes.
     pub fn handle_list(&mut self, files: Vec<(FileId, u64)>, chat: &Chat) {
         if let Some(extras) = &mut self.extras {
             extras.handle_list(&files, chat);
@@ -195,6 +200,7 @@ impl Files {
         }
     }
 
+    /// Returns true if [`poll`](Self::poll) has nothing to do. A member that takes extra copies is never idle.
     pub fn is_idle(&self, group: &Group) -> bool {
         self.rpc.is_idle()
             && self.censuses.is_empty()
@@ -219,6 +225,7 @@ impl Files {
             || self.poll_censuses(chat, group, outbox, now.instant)
     }
 
+    /// Returns the earliest time at which a request, a pass over the files, a count or a search needs attention.
     pub fn poll_timeout(&self) -> Option<Instant> {
         self.rpc
             .poll_timeout()

@@ -1,4 +1,9 @@
 //! A pass over this member's files that replaces their lost copies, one file at a time.
+//!
+//! Suppose that a host is lost which held one of a file's three copies. Some time after that change among the members,
+//! each remaining holder lists its files and asks the others which of them they hold. The delay spares the copying if
+//! the host has only restarted. The first holder in line then has another member copy the file. If a file is still
+//! short of copies that a reachable member might take, another pass follows after a growing pause.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
@@ -197,8 +202,8 @@ impl Pass {
             if !self.survey.spread(file.id, has_disk, fixed_voters).is_short() {
                 continue;
             }
-            // It is enough that the first holder in line acts. But that one may have got its copy after its own pass, so
-            // in a retry all do. They ask the same candidates in the same order, which makes no extra copies.
+            // It is enough that the first holder in line acts. But that one may have got its copy after its own pass,
+            // so in a retry all do. They ask the same candidates in the same order, which makes no extra copies.
             if self.is_retry || self.survey.is_first_holder(file.id, me, has_disk) {
                 return Some(file);
             }

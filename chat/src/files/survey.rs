@@ -1,4 +1,5 @@
-//! Which of the other members hold which files. A peer that does not answer counts neither as a holder nor as a candidate.
+//! Which of the other members hold which files. A peer that does not answer counts neither as a holder nor as a
+//! candidate.
 //!
 //! A file should have three copies, and one in memory never stands in for one on disk. If the voters are fixed, one
 //! of them should hold a copy, because all other hosts may be switched off.

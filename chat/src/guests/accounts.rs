@@ -1,12 +1,8 @@
 //! Says what state an account is in, and which account a name means.
 //!
-//! A *guest* chats in a browser, and signs in with a secret *token*, which is part of a personal *link*. The start of
-//! the token's hash is the guest's `Person`. Members share what they know about guests as *facts*, small records that
-//! they pass to each other in any order.
-//!
-//! An *account* is a guest with a reserved name. It consists of a fact that records the account, and of an ordinary
-//! guest's *registration*, which makes its token work. A registration ends with the *guest URL*, the shared invitation
-//! under which it was made. The fact outlasts the registration, so Ana's account is in one of these states:
+//! An account consists of a fact that reserves its name, and of an ordinary guest's registration, which makes its token
+//! work. A registration ends with the guest URL under which it was made. The fact outlasts the registration, so Ana's
+//! account is in one of these states:
 //!
 //! | state | meaning |
 //! | --- | --- |
@@ -168,7 +164,8 @@ impl Guests {
         self.unrevoked(name).min_by_key(|account| (self.state(account), *account))
     }
 
-    /// Returns the name that is reserved for a guest who can sign in. Of two accounts with one name, only one has it reserved.
+    /// Returns the name that is reserved for a guest who can sign in. Of two accounts with one name, only one has it
+    /// reserved.
     pub fn reserved_for(&self, person: Person) -> Option<&Name> {
         let owner = self.reserved(self.account(person)?.name.as_str())?;
         if owner.person() == person { Some(&owner.name) } else { None }

@@ -11,9 +11,9 @@
 //! Ben has an *account*, which is a registration and a reserved name. When his link ends, the account has *lapsed*. A
 //! member can *confirm* it, which keeps his token, or *renew* it, which gives him another.
 //!
-//! Revoking must work without a quorum, so none of this is in the log. It follows from *facts*, small records that
-//! members pass to each other in any order. Each fact about links and registrations belongs to a *generation*. The
-//! command `web new` begins a higher one, which voids all of them at once.
+//! Revoking must work without a quorum, so none of this is in the log. It follows from facts, which members take in any
+//! order. Each fact about links and registrations belongs to a *generation*. The command `web new` begins a higher one,
+//! which voids all of them at once.
 //!
 //! This file has the registrations and takes the facts. `urls` has the questions about links, `accounts` those
 //! about accounts, and `tokens` those about the further tokens that a person's browsers have.
@@ -33,8 +33,7 @@ use crate::access::sign_ins::SignIns;
 use crate::fact::{Access, Fact, Registration};
 use crate::id::{Person, Token};
 
-/// The id of one of the group's *secrets*, the keys that members share. A member accepts several while the group
-/// changes from one to the next.
+/// The id of one of the group's secrets. A member accepts several while the group changes from one to the next.
 pub type SecretTag = [u8; 5];
 
 /// Returns the id that stands for no member, as the home of an account that nobody serves.

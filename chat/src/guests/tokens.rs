@@ -8,7 +8,8 @@ use crate::access::sign_ins::{BrowserKind, Holder, SignInFact};
 use crate::id::{Person, Token};
 
 impl Guests {
-    /// Returns the person whom a token belongs to, unless a sign-out has ended it. They may have lapsed or been removed.
+    /// Returns the person whom a token belongs to, unless a sign-out has ended it. They may have lapsed or been
+    /// removed.
     pub(crate) fn holder(&self, token: Token) -> Option<Person> {
         self.owner(token).filter(|person| !self.is_signed_out(token, *person))
     }

@@ -1,18 +1,15 @@
 //! Decides which guest URLs are valid, in particular while the group changes its secret.
 //!
-//! A *guest URL*, called a *link* in the code, contains the token that lets newcomers into the chat. Each is issued
-//! under one of the group's *secrets*, the keys that members share, and is honoured only by members that accept that
-//! secret. Each guest's *registration*, the record of who they are, names the link by which they came, and ends with
-//! it.
+//! The code calls a guest URL a *link*. Each is issued under one of the group's secrets, and is honoured only by
+//! members that accept that secret. Each guest's registration names the link by which they came, and ends with it.
 //!
-//! Suppose that Ben's member was removed, so the group *rotates* from secret 1 to secret 2. For a while members accept
+//! Suppose that Ben's member was removed, so the group rotates from secret 1 to secret 2. For a while members accept
 //! both. When they drop secret 1, its links are revoked, because Ben knows them. To keep Ana signed in, a member first
-//! *confirms* her account, which moves her registration to a link of secret 2. That secret and its links are called
+//! confirms her account, which moves her registration to a link of secret 2. That secret and its links are called
 //! *lasting*.
 //!
-//! An *account* is a guest with a reserved name. Members learn all this from *facts*, small records that they pass to
-//! each other in any order. A fact about links carries the current *generation*, a number that the command `web new`
-//! raises to void all links at once.
+//! Members learn all this from facts, in any order. A fact about links carries the current generation, which the
+//! command `web new` raises to void all links at once.
 
 use super::{Guests, SecretTag};
 use crate::fact::{Access, Fact, Registration};
@@ -102,7 +99,8 @@ impl Guests {
         honoured.map(|(token, _)| *token).filter(|token| !self.revoked_links.contains(token))
     }
 
-    /// Returns true for one of the `valid_links`, without a search. Each removal adds one, and each guest needs this answer.
+    /// Returns true for one of the `valid_links`, without a search. Each removal adds one, and each guest needs this
+    /// answer.
     pub(super) fn is_valid_link(&self, link: Token) -> bool {
         !self.revoked_links.contains(&link) && self.secrets.iter().any(|secret| self.links.contains(&(link, *secret)))
     }

@@ -1,5 +1,5 @@
-//! The wait within an edit. The earlier text is retracted only once its correction is [stored](crate::durability), so an
-//! interrupted edit leaves one or both texts, and never neither.
+//! The wait within an edit. The earlier text is retracted only once its correction is [stored](crate::durability), so
+//! an interrupted edit leaves one or both texts, and never neither.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -16,6 +16,7 @@ use crate::output::{ChatAnswer, NotStored, Outbox, Output};
 /// How long the author waits. A member that has forwarded the command waits twice as long.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
+/// The edits that wait for their corrections to be stored before they retract the earlier text.
 #[derive(Clone, Debug, Default)]
 pub struct Edits {
     /// The corrections that are not stored yet, each with its author's request, unless the author has had an answer.
@@ -26,6 +27,8 @@ pub struct Edits {
 }
 
 impl Edits {
+    /// Begins the wait for the correction `id`. If there is a `request`, [`ChatAnswer::Edited`] follows with that
+    /// number.
     pub fn watch(&mut self, request: Option<u64>, id: MessageId, durability: &mut Durability, now: Instant) {
         let ticket = durability.watch_posted(Message { id, goal: Goal::Confirmed, deadline: now + TIMEOUT });
         self.unstored.insert(ticket, request);
@@ -48,6 +51,7 @@ impl Edits {
         }
     }
 
+    /// Returns true if no overdue correction awaits its second chance.
     pub fn is_idle(&self) -> bool {
         self.overdue.is_empty()
     }

@@ -20,6 +20,7 @@ use crate::output::{ChatDiskAction, Outbox, Output};
 /// The pause after the disk could not be read.
 const RETRY: Duration = Duration::from_secs(2);
 
+/// Erases retracted texts in memory, and has the disk erase its copies, one request at a time.
 #[derive(Clone, Debug)]
 pub struct Erasure {
     has_disk: bool,
@@ -31,10 +32,12 @@ pub struct Erasure {
 }
 
 impl Erasure {
+    /// Creates the part, with nothing to erase yet.
     pub fn new(has_disk: bool) -> Self {
         Self { has_disk, waiting: None, under_way: None, retry_at: None }
     }
 
+    /// Returns true if there is nothing further to erase, or the disk must first finish its current request.
     pub fn is_idle(&self, chat: &Chat, group: &Group) -> bool {
         let has_request = self.waiting.is_some() && self.under_way.is_none();
         !must_begin(chat, group) && !chat.has_erasure() && !has_request
@@ -59,7 +62,8 @@ impl Erasure {
 
     /// Gives the disk its next request, if it is ready for one. Returns true if it did.
     ///
-    /// The group's outputs so far must be in the outbox or beyond, because the disk erases only what it has got by then.
+    /// The group's outputs so far must be in the outbox or beyond, because the disk erases only what it has got by
+    /// then.
     pub fn ask_disk(&mut self, outbox: &mut Outbox, now: Instant) -> bool {
         if self.under_way.is_some() || self.retry_at.is_some_and(|at| now < at) {
             return false;
@@ -86,6 +90,7 @@ impl Erasure {
         self.under_way.is_some() || self.waiting.is_some()
     }
 
+    /// Returns the time of the next attempt, if the disk has failed to erase.
     pub fn poll_timeout(&self) -> Option<Instant> {
         self.retry_at
     }

@@ -1,4 +1,10 @@
 //! The wiring between the group and the [`Chat`], which filters the group's events on their way to the application.
+//!
+//! The group knows only plain messages, and the chat does not own the group. So [`ChatLayer`] shows the chat each
+//! output of the group, and carries out what the chat asks for in return. For example, the group reports Ben's message,
+//! and the chat knows from its annotation that it is a reply, so the application gets an [`Update::Annotated`]. A
+//! private message to this member may wait here for the disk, because its sender stops repeating it once it has a
+//! receipt.
 
 pub mod authors;
 mod edits;
@@ -36,6 +42,7 @@ const MAX_EARLY_UPDATES: usize = 512;
 /// The most private messages whose senders get a receipt once the owner has read them. The oldest is forgotten first.
 const MAX_UNACKNOWLEDGED: usize = 4096;
 
+/// A member's [`Chat`], together with the events and receipts that wait between it, the group and the application.
 #[derive(Clone, Debug)]
 pub struct ChatLayer {
     chat: Chat,
@@ -52,6 +59,7 @@ pub struct ChatLayer {
 }
 
 impl ChatLayer {
+    /// Wraps a chat. `reading` says when a private message to this member counts as received.
     pub fn new(chat: Chat, reading: Reading) -> Self {
         Self {
             chat,
@@ -65,14 +73,17 @@ impl ChatLayer {
         }
     }
 
+    /// Returns the chat.
     pub fn get(&self) -> &Chat {
         &self.chat
     }
 
+    /// Returns the chat, for a command. What that causes comes out when this layer is next polled.
     pub fn get_mut(&mut self) -> &mut Chat {
         &mut self.chat
     }
 
+    /// Tells the chat which of the group's secrets this member accepts, if they have changed.
     pub fn handle_secrets(&mut self, secrets: Vec<SecretTag>, now: Instant) {
         if secrets != self.secrets {
             self.secrets.clone_from(&secrets);
@@ -136,6 +147,7 @@ impl ChatLayer {
         outbox.push_back(Output::Group(output));
     }
 
+    /// Takes the disk's verdict on a private message to this member. Its sender gets a receipt if it is stored.
     pub fn handle_kept(&mut self, sender: PeerId, id: MessageId, is_stored: bool, group: &mut Group) {
         if is_stored {
             self.take_unacknowledged(id);
@@ -211,8 +223,8 @@ impl ChatLayer {
         }
     }
 
-    /// Passes on the older messages that no longer wait. Once this member is admitted, also releases the early updates and
-    /// sends the waiting messages that are due. Returns true if there was work.
+    /// Passes on the older messages that no longer wait. Once this member is admitted, also releases the early updates
+    /// and sends the waiting messages that are due. Returns true if there was work.
     pub fn poll(&mut self, group: &mut Group, outbox: &mut Outbox, now: Now) -> bool {
         let released = self.holdback.poll(&self.chat, now.instant);
         if !released.is_empty() {
@@ -229,7 +241,8 @@ impl ChatLayer {
         } else if self.authors.advance(&mut self.chat, group) {
             self.announce_authors(outbox);
         } else if self.chat.has_mail() && holdback::has_facts(&self.chat, group) {
-            // Without the facts, a guest could pass for a gateway's client, and a removed guest's messages would go out.
+            // Without the facts, a guest could pass for a gateway's client, and a removed guest's messages would go
+            // out.
             for private in self.chat.poll_deliveries(|| group.next_private_id(), now.wall) {
                 group.redeliver(private, now);
             }
@@ -239,6 +252,7 @@ impl ChatLayer {
         true
     }
 
+    /// Returns the earliest time at which the chat has something due, or held-back events must be released.
     pub fn poll_timeout(&self) -> Option<Instant> {
         self.chat.poll_timeout().into_iter().chain(self.holdback.poll_timeout()).min()
     }
@@ -343,10 +357,11 @@ impl ChatLayer {
         self.chat.handle_joined(id, name.clone(), role, now.wall);
     }
 
-    /// Records the new name of this member's guest, who must keep it at the next member even if the group gave it unasked.
+    /// Records the new name of this member's guest, who must keep it at the next member even if the group gave it
+    /// unasked.
     ///
-    /// A member that resumes may bring back a guest who has moved meanwhile. That clash of a person with themselves passes,
-    /// so the name that settles it is not kept.
+    /// A member that resumes may bring back a guest who has moved meanwhile. That clash of a person with themselves
+    /// passes, so the name that settles it is not kept.
     fn handle_renamed(&mut self, id: PeerId, name: &Name, group: &Group, now: Now) {
         let person = Person::of(id);
         let is_hosted = self.chat.guests().get(person).is_some_and(|guest| guest.home == group.me().id);

@@ -110,7 +110,8 @@ impl<'a> Search<'a> {
         hits
     }
 
-    /// Returns the keys that a folded text begins with, and their names. A name may have punctuation, so it can end anywhere.
+    /// Returns the keys that a folded text begins with, and their names. A name may have punctuation, so it can end
+    /// anywhere.
     fn names_that_begin(&self, folded: &str) -> impl Iterator<Item = (&'a String, &'a Name)> {
         let begins_a_key = |prefix: &&str| {
             let mut later = self.names.range::<str, _>((Bound::Included(*prefix), Bound::Unbounded));

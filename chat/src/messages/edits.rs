@@ -138,8 +138,8 @@ impl Edits {
         Some(finished.map(|(id, _)| self.before(*id)).unwrap_or_default())
     }
 
-    /// Returns the version that gives a message a new text. Its key is a hash, so that an edit which a client repeats at
-    /// another member is recognised as a repeat.
+    /// Returns the version that gives a message a new text. Its key is a hash, so that an edit which a client repeats
+    /// at another member is recognised as a repeat.
     pub(crate) fn next(&self, message: Keyed, author: Person, text: &str) -> Result<Version, EditError> {
         let latest = self.corrections_of(message.0).last().map(|correction| correction.version);
         let original = latest.map_or(message, |latest| latest.original);

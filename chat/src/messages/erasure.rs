@@ -132,7 +132,7 @@ impl history::Eraser for Eraser {
         let mut all_remains = BTreeMap::new();
         let [first, end] =
             [lines.numbers().start, lines.numbers().end].map(|number| MessageId { session: lines.session(), number });
-        // The last line may be the annotation of a message in the next batch.
+        // The last entry may be the annotation of a message in the next batch.
         let has_message = self.has_any(first..annotated_by(end));
         let has_repeat = || self.may_have_repeats() && lines.bodies().any(|body| self.retracted_key_in(body).is_some());
         if !has_message && !has_repeat() {

@@ -162,8 +162,8 @@ impl RoomList {
         Ok(TextFilter::new(move |text| self.room_of(text).map(|room| &room.name) == wanted.as_ref()))
     }
 
-    /// Returns the text of an alert from a hook that may be bound to a room. No alert is refused for its room: if that is
-    /// archived, or the label does not fit, it goes to the main room.
+    /// Returns the text of an alert from a hook that may be bound to a room. No alert is refused for its room: if that
+    /// is archived, or the label does not fit, it goes to the main room.
     pub(crate) fn place_alert(&self, body: &str, bound: Option<&RoomName>) -> String {
         // A sender that could post the remains of an erased message could end the alerts of other hooks.
         let body = &body.replace(erased::ALERTS_MARK, "\nalerts ");

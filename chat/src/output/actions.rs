@@ -46,7 +46,7 @@ pub enum ChatDiskAction {
 pub enum FileAction {
     /// List the shared files that are here, for `Member::handle_files`.
     List,
-    /// Find out whether this file is still here, for `Member::handle_file_check`.
+    /// Find out whether this file is still here, for `FileCopies::handle_file_check`.
     Check(FileId),
     /// Find out which of these files are not here, for `FileCopies::handle_lacking`.
     FindLacking(RequestNumber, Vec<FileId>),

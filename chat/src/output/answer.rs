@@ -29,7 +29,7 @@ pub enum ChatAnswer {
         /// True if the driver must take them, and false if their home stays.
         is_here: bool,
     },
-    /// The verdict on a change (`Changes::settle`).
+    /// The verdict on a change (`Durability::settle`).
     Settled(Settlement),
     /// The verdict on a message.
     MessageSettled(Result<(), NotStored>),

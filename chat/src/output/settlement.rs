@@ -8,7 +8,7 @@ use thiserror::Error;
 
 use crate::disk::DiskError;
 
-/// The outcome of a change (`Changes::settle`).
+/// The outcome of a change (`Durability::settle`).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Settlement {
     /// Whether it survives a restart.

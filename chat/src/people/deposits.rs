@@ -1,9 +1,8 @@
 //! Leaves a waiting private message with other members, so that it arrives even if its sender's member is off.
 //!
-//! Each guest and each member with a data directory has a *record* with their private messages, and the [keepers] are the
-//! members that can hold one. Suppose that Ben writes to Ana, who is away, and then closes the laptop that runs his
-//! member. His member has at once *deposited* the message in her record at two keepers, so she gets it from them when she
-//! returns.
+//! Suppose that Ben writes to Ana, who is away, and then closes the laptop that runs his member. His member has at once
+//! *deposited* the message in her record of private messages at two [keepers], which are servers of the group, so she
+//! gets it from them when she returns.
 //!
 //! The sender's mailbox keeps its own copy, and reports the message's state to its author. So in each *round*, this
 //! member asks the keepers about all messages that still wait. It thus hears that Ana has had hers, and deposits again
@@ -98,8 +97,8 @@ impl Deposits {
         }
     }
 
-    /// Takes a message that has been delivered. A recipient of version 0.1.6 does not tell the keepers, which would give
-    /// it the message again after its upgrade.
+    /// Takes a message that has been delivered. A recipient of version 0.1.6 does not tell the keepers, which would
+    /// give it the message again after its upgrade.
     pub(super) fn handle_delivered(kept: &Kept, devices: &mut Devices, cx: &mut Context<'_>) {
         if cx.group.runs_previous_release(kept.to_id) {
             let recipient = Person::of(kept.to_id);
@@ -240,7 +239,8 @@ fn other_keepers(cx: &Context<'_>) -> Vec<PeerId> {
     others
 }
 
-/// Returns the undelivered messages that this member knows of, if their recipients have records. None counts as held yet.
+/// Returns the undelivered messages that this member knows of, if their recipients have records. None counts as held
+/// yet.
 fn waiting_messages(devices: &Devices, cx: &Context<'_>) -> BTreeMap<MessageId, Queried> {
     let mut waiting = BTreeMap::new();
     for kept in cx.chat.outbox().all_waiting() {

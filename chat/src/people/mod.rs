@@ -1,11 +1,11 @@
 //! The layer of a member that makes a guest one person, whichever of their devices is on, or even if none is.
 //!
-//! A *guest* is a user in a browser, and an *account* is a guest with a reserved name. Suppose that Ben sends a private
-//! message to the account Ana while her laptop and her phone are both off. Three parts work together:
+//! Suppose that Ben sends a private message to the account Ana while her laptop and her phone are both off. Three parts
+//! work together:
 //!
-//! - [`deposits`] leaves the message with other members, so that it arrives even if Ben's member is off by then.
-//! - [`devices`] keeps it in her *record* of private messages and read marks, which all her devices share.
-//! - [`paging`] runs a command that rings her phone, unless she reads the message within ten seconds.
+//! - `deposits` leaves the message with other members, so that it arrives even if Ben's member is off by then.
+//! - `devices` keeps it in her record of private messages and read marks, which all her devices share.
+//! - `paging` runs a command that rings her phone, unless she reads the message within ten seconds.
 //!
 //! This file routes the member's inputs to those parts. It also watches the member's outputs on their way to the
 //! driver, which does the I/O, so it sees exactly the messages that readers do.
@@ -46,8 +46,10 @@ use crate::private::mailbox::{Kept, KeptState};
 use crate::setup::Setup;
 use crate::update::Update;
 
+/// The parts that reach a person wherever they are: their devices, the deposits of waiting messages, and paging.
 #[derive(Clone, Debug)]
 pub struct People {
+    /// This member's copies of people's private messages and read marks.
     pub devices: Devices,
     deposits: Deposits,
     paging: Paging,
@@ -57,6 +59,7 @@ pub struct People {
 }
 
 impl People {
+    /// Creates the parts, and restores what earlier runs have stored for them.
     pub fn new(settings: &Settings, setup: &Setup, chat: &Chat, outbox: &mut Outbox, now: Now) -> Self {
         let pager_options = if setup.is_pager {
             Some(PagerOptions { repeat: setup.paging.repeat, fallback: setup.paging.fallback.clone() })
@@ -215,7 +218,7 @@ impl People {
         self.devices.handle_synced(is_on_disk, cx);
     }
 
-    /// Takes the outcome of an `ChatAction::Page`.
+    /// Takes the outcome of a `ChatAction::Page`.
     pub fn handle_paged(&mut self, id: CallId, has_succeeded: bool, cx: &mut Context<'_>) {
         self.paging.handle_paged(id, has_succeeded, cx);
     }
@@ -233,6 +236,7 @@ impl People {
         self.paging.poll(cx)
     }
 
+    /// Returns the earliest time at which one of the parts must be polled again.
     pub fn poll_timeout(&self) -> Option<Instant> {
         self.devices.poll_timeout().earliest(self.deposits.poll_timeout()).earliest(self.paging.poll_timeout())
     }

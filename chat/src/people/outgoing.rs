@@ -1,12 +1,12 @@
 //! What a member remembers about the private messages that it is sending, for the sake of guests.
 //!
-//! The group delivers a private message, and then reports only its id and whether it arrived. That is too little if a guest
-//! is involved. Suppose that Ben writes to the account Ana just as her phone loses its connection. When the attempt fails,
-//! the member needs the message again, to mark it on Ben's devices and to deposit it for Ana. So it keeps a copy here while
-//! the attempt is under way.
+//! The group delivers a private message, and then reports only its id and whether it arrived. That is too little if a
+//! guest is involved. Suppose that Ben writes to the account Ana just as her phone loses its connection. When the
+//! attempt fails, the member needs the message again, to mark it on Ben's devices and to deposit it for Ana. So it
+//! keeps a copy here while the attempt is under way.
 //!
-//! Messages that may wait for their recipient are in the chat's mailbox instead. `docs/decisions/040-parts-and-handles.md`
-//! follows a private message through all its stores.
+//! Messages that may wait for their recipient are in the chat's mailbox instead.
+//! `docs/decisions/040-parts-and-handles.md` follows a private message through all its stores.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -35,7 +35,8 @@ pub(super) struct Attempt {
 }
 
 impl Outgoing {
-    /// Notes that an attempt has begun. `copy` is `None` if no guest is involved, so that nobody needs the message again.
+    /// Notes that an attempt has begun. `copy` is `None` if no guest is involved, so that nobody needs the message
+    /// again.
     pub(super) fn begin(&mut self, id: MessageId, copy: Option<Attempt>) {
         // An earlier attempt may have met a full record, but this one has its own outcome.
         self.refused.remove(&id);

@@ -1,9 +1,9 @@
 //! Gives this member's reader each private message once, whether it comes from its sender or from a keeper.
 //!
-//! A member with a data directory has a *record* of its private messages, of which the group's servers, the *keepers*,
-//! hold copies. Suppose that Ana writes to Bob while his laptop is closed, and then leaves for good. When he is back, a
-//! keeper sends him the record, and this part finds her message in it. It passes the message to the reader just as if Ana
-//! had sent it a moment ago.
+//! A member with a data directory has a record of its private messages, of which some of the group's servers keep
+//! copies. Suppose that Ana writes to Bob while his laptop is closed, and then leaves for good. When he is back, a
+//! keeper sends him the record, and this part finds her message in it. It passes the message to the reader just as if
+//! Ana had sent it a moment ago.
 //!
 //! In the other direction, it notes in the record what arrives straight from a sender, and what the reader has seen.
 
@@ -16,10 +16,15 @@ use crate::output::{Barrier, ChatDiskAction, Outbox, Output};
 
 /// What a member lends to this part for one call.
 pub struct Context<'a> {
+    /// The copies of people's records, among them this member's own.
     pub devices: &'a mut Devices,
+    /// The chat, whose inbox takes the messages.
     pub chat: &'a mut ChatLayer,
+    /// The group, through which senders get their receipts.
     pub group: &'a mut Group,
+    /// The outputs that wait for the driver.
     pub outbox: &'a mut Outbox,
+    /// The time of the call.
     pub now: Now,
 }
 

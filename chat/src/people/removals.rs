@@ -32,12 +32,14 @@ struct Removal {
 }
 
 impl Removals {
+    /// Removes a guest in the name of `by`, and takes down their files. [`ChatAnswer::GuestRemoved`] follows.
     pub fn begin(&mut self, request: u64, guest: Person, by: Name, chat: &mut Chat, outbox: &mut Outbox, now: Instant) {
         let (receipt, files) = chat.remove_guest(guest, by.clone(), now);
         let unchecked = chat.keyless_messages_with_files();
         self.proceed(request, Removal { guest, by, receipt, files, unchecked }, outbox);
     }
 
+    /// Takes the answer to [`ChatAction::FindAuthor`], and takes the message down if it is the guest's.
     pub fn handle_author(
         &mut self,
         request: u64,

@@ -1,4 +1,9 @@
 //! Private messages that wait at their sender until the recipient is back.
+//!
+//! Suppose that Ana writes to Ben while his laptop is closed. Her member stores the message here, so that it outlasts a
+//! restart, and sends it when he is back. It repeats the attempt until it has a receipt, or the message has expired.
+//! The latest outcomes are remembered, because Ana may be away herself by then. [`retention`](super::retention) has the
+//! limits, and `chat/sending.rs` the commands.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
@@ -18,8 +23,8 @@ use crate::private::retention::{
     LIFETIME, MAX_OWN, MAX_OWN_TO_ONE, MAX_PER_USER, MAX_PER_USER_TO_ONE, MAX_WAITING, RESERVED_MESSAGES, age,
 };
 
-/// The pause before another attempt to reach somebody who is here. Receivers remember a message for longer than that, so
-/// they show it once.
+/// The pause before another attempt to reach somebody who is here. Receivers remember a message for longer than that,
+/// so they show it once.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The number of outcomes that an author who was away can still look up.
@@ -194,8 +199,8 @@ impl Mailbox {
         self.due.get_or_insert(now + RETRY_INTERVAL);
     }
 
-    /// Checks that there is room for a message at the member `me`. One to somebody who `is_here` may not have to wait at
-    /// all, so it has twice the room.
+    /// Checks that there is room for a message at the member `me`. One to somebody who `is_here` may not have to wait
+    /// at all, so it has twice the room.
     pub(crate) fn check_room(&self, letter: &Letter, me: PeerId, is_here: bool) -> Result<(), KeepError> {
         let all = self.letters.iter().chain([letter]);
         let by_author = all.clone().filter(|other| other.author() == letter.author());
@@ -263,8 +268,8 @@ impl Mailbox {
         records
     }
 
-    /// Returns the messages to send now: the oldest of each author to each recipient who is here, so that they arrive in
-    /// order.
+    /// Returns the messages to send now: the oldest of each author to each recipient who is here, so that they arrive
+    /// in order.
     pub(crate) fn poll(&mut self, people: &People, mut next_id: impl FnMut() -> MessageId) -> Vec<Private> {
         let mut busy = Vec::new();
         let mut due = Vec::new();

@@ -1,4 +1,7 @@
 //! Recognises a private message that its author sends again with the same key, for example after a lost reply.
+//!
+//! Ana's browser sends a message, loses its connection before the answer, and sends it again. Her member finds the
+//! [`Fingerprint`] of the first sending here, together with how far that has come, so Ben gets the text once.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -21,7 +24,8 @@ const MAX_KEYS: usize = 10_000;
 /// An author with more than these makes room by forgetting their own oldest, and not somebody else's.
 const FAIR_SHARE: usize = 100;
 
-/// A message's author, and a hash of its recipient, key and text. The key is not stored, so the hash gives no text away.
+/// A message's author, and a hash of its recipient, key and text. The key is not stored, so the hash gives no text
+/// away.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub struct Fingerprint(Person, [u8; 32]);
 

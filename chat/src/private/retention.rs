@@ -1,7 +1,7 @@
 //! How long private messages last, and how many fit.
 //!
-//! A message waits in its sender's *mailbox* until it is delivered. A member keeps its own in an *inbox* until
-//! they are seen, and several members share each person's *record*. All three take their rules from here.
+//! A message waits in its sender's mailbox until it is delivered. A member keeps its own in an inbox until they are
+//! seen, and several members share each person's record. All three take their rules from here.
 
 use std::time::Duration;
 

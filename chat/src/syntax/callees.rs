@@ -11,7 +11,8 @@
 //! | `[+] 👍`, as a reply to Ana | nobody |
 //!
 //! The result names no people, because the answered message may be only on the disk, and this crate does no I/O. The
-//! caller looks that message up, searches the text with [`mention`](crate::mention), and leaves out the message's author.
+//! caller looks that message up, searches the text with [`mention`](crate::mention), and leaves out the message's
+//! author.
 
 use group::Message;
 use history::MessageId;

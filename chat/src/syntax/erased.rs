@@ -1,7 +1,7 @@
 //! Writes and reads the alerts in what remains of an erased message.
 //!
-//! They are a line after the rest, which has their states and the hashes by which they are identified, but none of their
-//! words. It is part of the stored format.
+//! They are a line after the rest, which has their states and the hashes by which they are identified, but none of
+//! their words. It is part of the stored format.
 
 use group::Timestamp;
 use secure::base32;

@@ -10,9 +10,9 @@
 //! critical VolumeFull (instance=db1): The database stops writing in ten minutes. · claim=orders
 //! ```
 //!
-//! The first two lines are the alert, and the last is its gist. `claim` is shown there only because another alert in the
-//! same list has the same name and place, and differs in that label: see [`Neighbours`]. A gist is only for display, and
-//! has no effect on which alert a resolution ends.
+//! The first two lines are the alert, and the last is its gist. `claim` is shown there only because another alert in
+//! the same list has the same name and place, and differs in that label: see [`Neighbours`]. A gist is only for
+//! display, and has no effect on which alert a resolution ends.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -35,7 +35,8 @@ const MAX_SUMMARY_CHARS: usize = 400;
 /// The labels that say where an alert is, the most telling first.
 const PLACE_LABELS: [&str; 5] = ["pod", "instance", "host", "hostname", "node"];
 
-/// Parts of the names of pods that only export the metrics of other things. Their `pod` label says nothing about the trouble.
+/// Parts of the names of pods that only export the metrics of other things. Their `pod` label says nothing about the
+/// trouble.
 const EXPORTERS: [&str; 2] = ["exporter", "kube-state-metrics"];
 
 /// The labels with which Kubernetes names a broken object other than a pod. `instance` then only names the exporter, so
@@ -174,7 +175,8 @@ impl<'a> Neighbours<'a> {
     pub fn new(gists: impl IntoIterator<Item = &'a Gist>) -> Self {
         let mut shared_labels = BTreeMap::new();
         for gist in gists {
-            // The first alert with a name and place brings all its labels, and each later one removes those that it lacks.
+            // The first alert with a name and place brings all its labels, and each later one removes those that it
+            // lacks.
             let shared = shared_labels.entry(gist.name_and_place()).or_insert_with(|| Vec::from_iter(&gist.labels));
             shared.retain(|label| gist.labels.contains(label));
         }

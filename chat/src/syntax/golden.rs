@@ -1,7 +1,7 @@
 //! Pins the parser to what version 0.1.4 reads from the texts that 0.1.3 and 0.1.4 have posted.
 //!
-//! Every member derives an alert's identity from its text. If a later parser read one of these differently, an alert that
-//! fires at one version would not end at another. So never change a reading in `golden.txt`.
+//! Every member derives an alert's identity from its text. If a later parser read one of these differently, an alert
+//! that fires at one version would not end at another. So never change a reading in `golden.txt`.
 //!
 //! Each case there has a line with the hash of its series, then the text, and then its reading after `---`.
 

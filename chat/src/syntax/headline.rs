@@ -1,7 +1,7 @@
 //! Sums up a webhook's message in one line, which the chat shows in place of the whole text.
 //!
-//! An alert can fill a screen, so front ends fold it. A [`Headline`] has what they need for that: the state, one line of
-//! text, and hashes by which they match a resolution with the message that it ends. This message:
+//! An alert can fill a screen, so front ends fold it. A [`Headline`] has what they need for that: the state, one line
+//! of text, and hashes by which they match a resolution with the message that it ends. This message:
 //!
 //! ```text
 //! **1 firing, 1 resolved**
@@ -129,7 +129,8 @@ fn alert_name<'a>(line: &'a Line<'_>) -> Option<&'a str> {
     }
 }
 
-/// Returns false if the first line of an alert has a firing mark that only monitoring tools write, such as `[FIRING:2]`.
+/// Returns false if the first line of an alert has a firing mark that only monitoring tools write, such as
+/// `[FIRING:2]`.
 fn may_be_from_script(line: &Line<'_>) -> bool {
     !line.is_firing() || line.mark == "firing"
 }
@@ -178,8 +179,8 @@ pub(super) fn text_of(outline: &Outline<'_>) -> String {
 
 /// Returns a headline that names the alerts which nobody has taken, or `None` if none of them fires in this message.
 ///
-/// A group is posted again whenever an alert joins it. Its first alert may have been taken long ago, and would then hide
-/// the one that needs somebody.
+/// A group is posted again whenever an alert joins it. Its first alert may have been taken long ago, and would then
+/// hide the one that needs somebody.
 fn text_of_untaken(outline: &Outline<'_>, untaken: &[AlertId]) -> Option<String> {
     let mut subjects = Vec::new();
     for id in untaken {

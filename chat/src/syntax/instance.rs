@@ -1,8 +1,8 @@
 //! Finds the words that tell a script's alert apart from others with the same headline.
 //!
-//! One script often runs on many hosts, and posts `[FIRING] Disk` from each, with the host's name somewhere in the lines
-//! below. Its resolution must end only that host's alert, so those lines are part of the alert's identity. But they also
-//! have parts that change while the alert lasts: measurements, times and mentions. This file drops those:
+//! One script often runs on many hosts, and posts `[FIRING] Disk` from each, with the host's name somewhere in the
+//! lines below. Its resolution must end only that host's alert, so those lines are part of the alert's identity. But
+//! they also have parts that change while the alert lasts: measurements, times and mentions. This file drops those:
 //!
 //! ```text
 //! zeus is 98% full @all      zeus is full
@@ -13,8 +13,8 @@
 //! A number is dropped only if it is plainly a measurement. Taking the 2 of `shard 2` for one would end the alert of
 //! another shard, which is worse than leaving an alert open.
 
-/// The units that make a number a measurement, in lower case. `b` and `d` are missing because they also number racks and
-/// zones.
+/// The units that make a number a measurement, in lower case. `b` and `d` are missing because they also number racks
+/// and zones.
 const UNITS: [&str; 31] = [
     "%", "percent", "°", "°c", "°f", "ns", "us", "µs", "ms", "s", "sec", "seconds", "min", "minutes", "h", "hours",
     "days", "bytes", "k", "kb", "kib", "m", "mb", "mib", "g", "gb", "gib", "t", "tb", "tib", "/s",

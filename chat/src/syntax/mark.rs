@@ -30,8 +30,8 @@ const STATE_MARKS: [(&str, AlertState); 6] = [
     ("✅ up", AlertState::Resolved),
 ];
 
-/// Marks of a script's log that say nothing against its success. `WARN` is missing on purpose, because an alert stays open
-/// when in doubt.
+/// Marks of a script's log that say nothing against its success. `WARN` is missing on purpose, because an alert stays
+/// open when in doubt.
 const HARMLESS_MARKS: [&str; 7] = ["TRACE", "DEBUG", "INFO", "NOTICE", "DONE", "PASS", "SUCCESS"];
 
 /// Whether an alert needs somebody.
@@ -51,7 +51,8 @@ pub(super) struct Line<'a> {
     pub(super) raw: &'a str,
     /// The state that one of its marks gives.
     pub(super) state: Option<AlertState>,
-    /// The mark that gives the state, in lower case and without its brackets, such as `firing:2`. Otherwise it is empty.
+    /// The mark that gives the state, in lower case and without its brackets, such as `firing:2`. Otherwise it is
+    /// empty.
     pub(super) mark: String,
     /// If the line is from Uptime Kuma, the name of the monitor. Nothing else in the line stays the same on recovery.
     pub(super) monitor: String,
@@ -94,9 +95,9 @@ impl AlertState {
 
 /// Returns a text with `[RESOLVED]` in place of its first `[OK]`, if only harmless marks keep that from resolving.
 ///
-/// The parser does not trust an `[OK]` in a message that has any unknown mark, even `[INFO]`. That cannot change, because
-/// released members and stored messages depend on it. So the member that receives a webhook calls this function before it
-/// posts the text.
+/// The parser does not trust an `[OK]` in a message that has any unknown mark, even `[INFO]`. That cannot change,
+/// because released members and stored messages depend on it. So the member that receives a webhook calls this function
+/// before it posts the text.
 pub fn spell_out_ok(body: &str) -> Option<String> {
     let lines = lines(body);
     let begins_with_ok = lines[0].mark == "ok";

@@ -1,7 +1,7 @@
 //! Reads what the text of a message says about the message itself: its room, whether it is a reaction, and its alerts.
 //!
-//! Older members and gateway clients know only plain messages. So these features are conventions in the text, which such
-//! readers can still read and type, and which nothing can separate from their message:
+//! Older members and gateway clients know only plain messages. So these features are conventions in the text, which
+//! such readers can still read and type, and which nothing can separate from their message:
 //!
 //! ```text
 //! [#db] disk full            a message in the room `db`
@@ -21,7 +21,8 @@
 //!
 //! `erased` writes and reads the same alerts without their words, for a message that is erased.
 //!
-//! Every member parses stored messages for itself, so the result for a given text must never change. `golden` tests that.
+//! Every member parses stored messages for itself, so the result for a given text must never change. `golden` tests
+//! that.
 
 mod callees;
 pub(crate) mod erased;

@@ -22,7 +22,8 @@
 //!
 //! `[RESOLVED] NAME` looks the same in several of these formats, so it ends what it would end in any of them.
 //!
-//! The result for a given text must never change. Otherwise an alert that fires at one version would not end at another.
+//! The result for a given text must never change. Otherwise an alert that fires at one version would not end at
+//! another.
 
 use group::{Name, Timestamp};
 
@@ -229,8 +230,8 @@ impl<'a> Outline<'a> {
 
     /// Takes each line outside code that has a state for an alert.
     fn parse_marked_lines(&mut self) {
-        // `[OK] mount` resolves nothing if `[FAILED] upload` follows it. Only a message that begins with `[RESOLVED]` is
-        // believed whatever else it says.
+        // `[OK] mount` resolves nothing if `[FAILED] upload` follows it. Only a message that begins with `[RESOLVED]`
+        // is believed whatever else it says.
         let hints_at_failure =
             self.lines.iter().any(|line| line.has_unknown_mark || (line.is_code && line.is_firing()));
         let doubts_resolutions = hints_at_failure && self.lines[0].mark != "resolved";
@@ -328,7 +329,8 @@ impl<'a> Outline<'a> {
     }
 }
 
-/// Returns true if a line with a state has labels, or a firing mark such as `[Alerting]` in place of a plain `[FIRING]`.
+/// Returns true if a line with a state has labels, or a firing mark such as `[Alerting]` in place of a plain
+/// `[FIRING]`.
 fn is_from_monitoring_tool(line: &Line<'_>) -> bool {
     let has_labels = layout::is_header(line.raw) && line.raw.contains("** (") && line.raw.contains('=');
     let has_mark_of_tool = line.is_firing() && line.mark != "firing";

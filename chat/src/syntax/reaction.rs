@@ -1,7 +1,7 @@
 //! Reads and writes reactions, such as a thumbs-up on a message or the `ack` with which somebody takes an alert.
 //!
-//! Older members know nothing of reactions, so one travels as an ordinary reply. Its text is `[+]` to add the reaction or
-//! `[-]` to withdraw it, followed by exactly one emoji or the word `ack`:
+//! Older members know nothing of reactions, so one travels as an ordinary reply. Its text is `[+]` to add the reaction
+//! or `[-]` to withdraw it, followed by exactly one emoji or the word `ack`:
 //!
 //! ```text
 //! [+] 👍          adds a thumbs-up to the message that it replies to
@@ -9,8 +9,8 @@
 //! [+] 👍 thanks   is an ordinary reply
 //! ```
 //!
-//! Keyboards encode the same emoji in different ways: `❤` may or may not be followed by an invisible variation selector.
-//! So each emoji is normalised to one form, in which equal reactions have equal bytes.
+//! Keyboards encode the same emoji in different ways: `❤` may or may not be followed by an invisible variation
+//! selector. So each emoji is normalised to one form, in which equal reactions have equal bytes.
 
 use group::text;
 use thiserror::Error;
@@ -69,8 +69,8 @@ impl Reaction {
     pub fn of(text: &str, annotation: &Annotation) -> Option<Self> {
         // Only a reply has something to react to.
         annotation.reply_to?;
-        // The label is removed even if this member has not heard of the room yet. Otherwise the reaction would count as a
-        // reply until then, and call the author of its target.
+        // The label is removed even if this member has not heard of the room yet. Otherwise the reaction would count as
+        // a reply until then, and call the author of its target.
         let body = label::strip(text);
         if let Some(with) = body.strip_prefix("[+] ") {
             return Some(Self { with: normalise(with)?, is_on: true });

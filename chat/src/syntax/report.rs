@@ -1,7 +1,8 @@
 //! Describes each alert in a webhook's message, for the list of open alerts and for paging.
 //!
-//! One message may carry many alerts, which open, end and page people independently. [`Outline`] finds where each begins.
-//! This file turns that into a [`Report`], which says for each alert what to show and whom it *calls* by a mention:
+//! One message may carry many alerts, which open, end and page people independently. [`Outline`] finds where each
+//! begins. This file turns that into a [`Report`], which says for each alert what to show and whom it *calls* by a
+//! mention:
 //!
 //! ```text
 //! @cy                                      stands above all alerts, so each of them calls Cy
@@ -140,8 +141,8 @@ fn describe_each_alert(outline: &Outline<'_>) -> Vec<Reported> {
     // Mentions above the first alert are for all of them.
     let mut shared_calls = Calls::default();
     shared_calls.add_lines(&outline.lines[..outline.alerts[0].line_index]);
-    // So is a script's last line, if it has nothing else. In a post that replaces earlier alerts, which is what monitoring
-    // tools send, that line belongs to the last alert.
+    // So is a script's last line, if it has nothing else. In a post that replaces earlier alerts, which is what
+    // monitoring tools send, that line belongs to the last alert.
     if let Some(last) = outline.lines.last()
         && last.has_only_mentions()
         && outline.superseded.is_empty()

@@ -4,7 +4,8 @@
 //! cut, and an ellipsis shows that: with a limit of 5, `DiskFull` becomes `Disk…`. The limit counts characters and not
 //! bytes, so a cut never falls inside a character.
 
-/// Returns a text with at most `max_chars` characters, which must be at least 1. If it had more, the last is an ellipsis.
+/// Returns a text with at most `max_chars` characters, which must be at least 1. If it had more, the last is an
+/// ellipsis.
 pub(super) fn shorten(text: &str, max_chars: usize) -> String {
     let fits = text.chars().nth(max_chars).is_none();
     if fits {

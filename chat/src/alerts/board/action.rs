@@ -1,8 +1,8 @@
 //! Recognises the chat messages that concern alerts, and says what each asks for.
 //!
 //! Alerts have no protocol of their own, so that older members can pass them on and show them. A monitoring system
-//! posts text through a webhook (a *hook*), and people reply to that message. One message can report several alerts, so
-//! a reply may name one of them by its id of 16 hex digits:
+//! posts text through a webhook, and people reply to that message. One message can report several alerts, so a reply
+//! may name one of them by its id of 16 hex digits:
 //!
 //! | message | action |
 //! | --- | --- |

@@ -1,10 +1,9 @@
 //! Collects the confirmed messages that a pager would otherwise never see.
 //!
-//! A *pager* is a member that notifies people of the messages that call them. It normally learns of each message from
-//! an event, but there are two cases without one:
+//! A member that pages people normally learns of each message from an event, but there are two cases without one:
 //!
 //! - The member starts, or returns after an absence. Events show only the last of the messages that it has missed.
-//! - The member has stopped waiting for a message and has *skipped* it, but the log confirms that message after all.
+//! - The member has stopped waiting for a message and has skipped it, but the log confirms that message after all.
 //!
 //! The board reads every confirmed entry anyway, so it passes them through a [`Backfill`]. For example, a pager is off
 //! for an hour, in which somebody writes `@ana call me` and then a thousand other messages. When it is back, all of

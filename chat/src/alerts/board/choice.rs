@@ -231,8 +231,8 @@ fn own_just_ended<'a>(candidates: &[Candidate<'a>], now: Timestamp) -> Option<Ca
     if now.saturating_since(ended_at) < LATE_ANSWER { Some(*latest) } else { None }
 }
 
-/// What rule 2 takes instead: the newest firing alert that mentions nobody, if it is untaken and has begun since the end of
-/// the taker's own. Taking it silences no page, because it pages nobody.
+/// What rule 2 takes instead: the newest firing alert that mentions nobody, if it is untaken and has begun since the
+/// end of the taker's own. Taking it silences no page, because it pages nobody.
 fn begun_after<'a>(ended: Candidate<'a>, candidates: &[Candidate<'a>]) -> Option<Candidate<'a>> {
     let firing = candidates.iter().filter(|alert| alert.is_open && alert.row.has_state);
     let for_nobody = firing.filter(|alert| alert.row.description.calls.is_empty());

@@ -1,11 +1,12 @@
 //! Stores the parts of an alert's row that are not in the row's own record.
 //!
 //! After a rollback, the latest release must be able to read the stored rows, so their bytes cannot change. What was
-//! added to a row since goes into further records with the row's key. A release ignores the kinds that it does not know.
+//! added to a row since goes into further records with the row's key. A release ignores the kinds that it does not
+//! know.
 //!
-//! The records can therefore get out of step, so each part names the message that it came from. For example, an operator
-//! rolls back, the alert fires again, and the operator upgrades again. The row then has a later message than the stored
-//! omission, so that omission no longer counts.
+//! The records can therefore get out of step, so each part names the message that it came from. For example, an
+//! operator rolls back, the alert fires again, and the operator upgrades again. The row then has a later message than
+//! the stored omission, so that omission no longer counts.
 
 use std::collections::BTreeMap;
 

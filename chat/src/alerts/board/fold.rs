@@ -1,18 +1,17 @@
 //! Applies one message to the table of alerts.
 //!
-//! The table has a row for each alert, which lists the messages about it (its *posts*) and the people who have taken
-//! it. An alert is open if its last post says that it fires. A hook's message adds a post to the row of each alert that
-//! it reports. A person's reply takes, gives back or closes the alerts of the message that it answers.
+//! The table has a row for each alert, which lists the posts about it and the people who have taken it. An alert is
+//! open if its last post says that it fires. A hook's message adds a post to the row of each alert that it reports. A
+//! person's reply takes, gives back or closes the alerts of the message that it answers.
 //!
 //! Messages are applied in the order of the log, which after a partition is not the order in which they were sent. So a
 //! post is inserted where its time belongs, and a late message never undoes a newer one. For example, `[FIRING] Disk`
 //! is sent at 10:00 and `[RESOLVED] Disk` at 10:05, but the log has the resolution first. The firing goes in front of
 //! it, and the alert stays closed.
 //!
-//! A resolution can end more than its own row. Each alert has an *identity* within a *scope*, such as its name, and a
-//! resolution ends every alert whose identity *overlaps* its own. `[RESOLVED] Disk`, which names no host, ends both
-//! `Disk (db1)` and `Disk (db2)`. The groups of Alertmanager and Grafana say more, and have [rules of their
-//! own](super::routes).
+//! A resolution can end more than its own row. It ends every alert of the same name or group whose
+//! [identity](crate::syntax::Identity) overlaps its own. `[RESOLVED] Disk`, which names no host, ends both `Disk (db1)`
+//! and `Disk (db2)`. The groups of Alertmanager and Grafana say more, and have [rules of their own](super::routes).
 
 use std::collections::BTreeSet;
 
@@ -118,8 +117,8 @@ impl Input {
         }
     }
 
-    /// Applies a hook's message: first the alerts that fire, then those that it resolves, then those that it omits. A row
-    /// holds each message only once, so the later steps cannot end an alert that the first has fired.
+    /// Applies a hook's message: first the alerts that fire, then those that it resolves, then those that it omits. A
+    /// row holds each message only once, so the later steps cannot end an alert that the first has fired.
     fn post(&self, report: &Report, room: Option<&RoomName>, table: &mut Table) {
         let originals = self.find_originals(report, table);
         if !originals.is_empty() {

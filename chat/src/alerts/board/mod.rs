@@ -1,7 +1,7 @@
 //! The *board*: the list of open alerts, and of who has taken each.
 //!
-//! Alerts are ordinary chat messages, which a monitoring system posts through a webhook (a *hook*). People answer them
-//! with replies. For example, a hook posts `[FIRING] Disk full`, Ana replies `ack`, and the hook later posts
+//! Alerts are ordinary chat messages, which a monitoring system posts through a webhook. People answer them with
+//! replies. For example, a hook posts `[FIRING] Disk full`, Ana replies `ack`, and the hook later posts
 //! `[RESOLVED] Disk full`. The board lists that alert as open, then as taken by Ana, and then drops it.
 //!
 //! The board is not replicated. Each member applies those messages to its own table in the order of the log, so
@@ -65,6 +65,7 @@ const MAX_UNCONFIRMED: usize = 16_384;
 /// Keeps the table of alerts in step with the log and with the messages that are on their way into it.
 #[derive(Clone, Debug)]
 pub struct Board {
+    /// The rows of all alerts, including the tentative changes.
     pub table: Table,
     reader: LogReader,
     /// The messages whose changes are tentative, in the order of their arrival.
@@ -81,11 +82,12 @@ pub struct Board {
     saved_index: Option<u64>,
     /// True if an alert's text was erased while the reader was behind, so that the row could not be stored at once.
     has_late_erasure: bool,
-    /// `None` unless this member is a *pager*, which notifies people of the messages that call them.
+    /// `None` unless this member pages people.
     backfill: Option<Backfill>,
 }
 
 impl Board {
+    /// Restores the board from its stored records. If those are damaged, it is built again from the log.
     pub fn new(records: &[Record], disk: Option<&Restored>, has_pager: bool, outbox: &mut Outbox) -> Self {
         let StoredBoard { checkpoint, losses, mut rows } = match StoredBoard::read(records) {
             Some(stored) => stored,
@@ -201,6 +203,7 @@ impl Board {
         self.backfill.as_mut()?.take()
     }
 
+    /// Returns the time of the next attempt, if the disk has failed to read the log.
     pub fn poll_timeout(&self) -> Option<Instant> {
         self.reader.poll_timeout()
     }

@@ -33,7 +33,8 @@ pub(crate) struct Post {
     /// a member's time. It is stored [apart](super::extra).
     #[serde(skip)]
     pub(super) started_at: Option<Timestamp>,
-    /// The sender, which is named only in a group. It is stored apart too, so the posts that 0.1.6 has stored name none.
+    /// The sender, which is named only in a group. It is stored apart too, so the posts that 0.1.6 has stored name
+    /// none.
     #[serde(skip)]
     pub(super) source: Source,
     /// True if it ends an outage that somebody had taken, or closes it by hand. This is not stored, so a restart may

@@ -7,7 +7,7 @@
 //! the disk, learns that 101 to 300 are gone, and reports a [`Step::Gap`]. It then reads 301 to 900 from the disk in
 //! batches, and the rest from memory.
 //!
-//! The log can also be replaced by another *history*, as when the two halves of a split group meet again. The reader
+//! The log can also be replaced by another history, as when the two halves of a split group meet again. The reader
 //! notices that its checkpoint does not lie in that history, and starts again from index 0.
 
 use std::time::{Duration, Instant};

@@ -1,7 +1,7 @@
 //! Turns the entries of the log back into chat messages with their annotations.
 //!
 //! What a message replies to, and the key that marks it as a hook's alert, are not in the message's own entry. They are
-//! in an *annotation*, which is the entry with the previous number in the same author's session. Other authors' entries
+//! in an annotation, which is the entry with the previous number in the same author's session. Other authors' entries
 //! can come between the two, so the scanner keeps each session's annotation until that session's next entry.
 //!
 //! For example, the log has Ana's entry 7 ("replies to the alert"), Ben's entry 3 (`hello`), and Ana's entry 8 (`[+]

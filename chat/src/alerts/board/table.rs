@@ -29,6 +29,7 @@ pub const MAX_ALERTS: usize = 4_096;
 const FIRST_KEY: Key = (0, AlertId(0));
 const LAST_KEY: Key = (u64::MAX, AlertId(u64::MAX));
 
+/// The rows of all alerts, open or ended, and what is needed to undo the changes of unconfirmed messages.
 #[derive(Clone, Debug, Default)]
 pub struct Table {
     /// The rows, including their tentative changes.

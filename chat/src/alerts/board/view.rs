@@ -32,9 +32,13 @@ const MAX_NAMED: usize = 8;
 /// The alerts as one member knows them at one moment.
 #[derive(Clone, Copy)]
 pub struct View<'a> {
+    /// The rows of all alerts.
     pub table: &'a Table,
+    /// The chat, which knows the retractions and the accounts.
     pub chat: &'a Chat,
+    /// The group, which knows whom a mention matches.
     pub group: &'a Group,
+    /// The time that decides whether an alert is still listed.
     pub now: Timestamp,
 }
 

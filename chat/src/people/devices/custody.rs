@@ -1,8 +1,8 @@
 //! The messages by which a sender's member leaves a private message with other members, and asks what has become of it.
 //!
-//! Each person has a *record* with their private messages, of which some members hold copies. Suppose that Ben writes to
-//! Ana while she is away, and then closes his laptop. His member has *deposited* the message in her record at other
-//! members, so she still gets it. When he is back, his member asks them whether she has:
+//! Suppose that Ben writes to Ana while she is away, and then closes his laptop. His member has deposited the message
+//! in her record of private messages at other members, so she still gets it. When he is back, his member asks them
+//! whether she has:
 //!
 //! ```text
 //! Ben's member                        a holder of Ana's record

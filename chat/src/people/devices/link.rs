@@ -1,6 +1,6 @@
 //! Keeps one peer's copy of one guest's record (their private messages and read marks) up to date with ours.
 //!
-//! Every change to our copy has a *version* number. A [`Link`] remembers the version through which the peer has
+//! Every change to our copy has a version number. A [`Link`] remembers the version through which the peer has
 //! acknowledged everything, and sends what came after it as a *delta*. Only one delta is under way at a time, and it is
 //! repeated with a growing pause until it is acknowledged. The peer does the same in the other direction.
 //!
@@ -42,8 +42,8 @@ pub(super) enum Message {
 pub(super) struct ReplicaStatus {
     /// A number that changes when the member restarts, or deletes its copy.
     pub(super) incarnation: u64,
-    /// Present if the member takes itself for the guest's *home*, which receives their private messages. It is the
-    /// [`version`](crate::guests::Guest::version) of the guest that says so, and rises whenever they move.
+    /// Present if the member takes itself for the guest's home. It is the [`version`](crate::guests::Guest::version) of
+    /// the guest that says so, and rises whenever they move.
     pub(super) home_at: Option<u64>,
     /// True if a device of the guest is connected to it.
     pub(super) has_device: bool,

@@ -56,6 +56,8 @@ const TICK: Duration = Duration::from_millis(500);
 /// The time between two looks for expired messages.
 const EXPIRY_INTERVAL: Duration = Duration::from_secs(60);
 
+/// This member's copies of people's private messages and read marks, which it keeps in step with other members and with
+/// the devices that are connected here.
 #[derive(Clone, Debug)]
 pub struct Devices {
     has_disk: bool,
@@ -365,7 +367,7 @@ impl Devices {
         let Some(replica) = self.table.replicas.get_mut(&person) else { return };
         let log = &mut self.table.log;
         replica.record.review_people(cx.chat, log);
-        // Guests and accounts are gossiped *facts*, which arrive in any order. Nothing may be deleted for lack of one
+        // Guests and accounts are gossiped facts, which arrive in any order. Nothing may be deleted for lack of one
         // until this member has caught up with them.
         let has_facts = holdback::has_facts(cx.chat, cx.group);
         let has_account = cx.chat.guests().has_had_account(person);

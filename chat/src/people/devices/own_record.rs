@@ -1,8 +1,8 @@
 //! This member's own record, which says what has become of each private message to the member itself.
 //!
-//! A message can come on two ways: straight from its sender, and in the record, from the keepers that held it meanwhile.
-//! Suppose that Ana wrote to Bob while his member was off, and is online when he returns. Whichever copy arrives first
-//! goes to his reader, and is noted here. The other one then finds that note, and is not shown.
+//! A message can come on two ways: straight from its sender, and in the record, from the keepers that held it
+//! meanwhile. Suppose that Ana wrote to Bob while his member was off, and is online when he returns. Whichever copy
+//! arrives first goes to his reader, and is noted here. The other one then finds that note, and is not shown.
 //!
 //! The note spreads to the keepers like any change of a record. So they erase the text when Bob no longer needs it, and
 //! can tell Ana that it was delivered.
@@ -49,8 +49,8 @@ impl Devices {
         record.find(&repeat).is_some_and(|entry| entry.state >= EntryState::Delivered)
     }
 
-    /// Returns the first unread message that was added to this member's record after a version, and the version at which
-    /// it was. `after` advances past the read ones on the way.
+    /// Returns the first unread message that was added to this member's record after a version, and the version at
+    /// which it was. `after` advances past the read ones on the way.
     pub(crate) fn next_unread(&self, me: PeerId, after: &mut u64) -> Option<(Private, u64)> {
         let record = self.table.record(Person::of(me))?;
         while let Some((entry, version)) = record.first_added_after(*after) {

@@ -1,10 +1,12 @@
 //! Says to whom a record of private messages belongs, and which members may hold a copy of it.
 //!
-//! Two kinds of people have a record, because only they can be recognised on their return. A *guest* chats in a browser,
-//! and their *home* is whichever member serves them at present. A member with a data directory is its own home for good.
+//! Two kinds of people have a record, because only they can be recognised on their return. A guest's home, where their
+//! messages arrive, is whichever member serves them at present. A member with a data directory is its own home for
+//! good.
 //!
-//! For example, Ana writes to the member `bob` while it is off. Two [keepers](super::standby) put the message into Bob's
-//! record, and pass that on to his member when it returns, just as they would pass a guest's record to the guest's home.
+//! For example, Ana writes to the member `bob` while it is off. Two [keepers](super::standby) put the message into
+//! Bob's record, and pass that on to his member when it returns, just as they would pass a guest's record to the
+//! guest's home.
 
 use group::Group;
 use overlay::PeerId;
@@ -27,7 +29,8 @@ pub(crate) struct Owner {
 }
 
 impl Owner {
-    /// Returns a person as the owner of a record, if they are one. An account counts even if its sign-in link has lapsed.
+    /// Returns a person as the owner of a record, if they are one. An account counts even if its sign-in link has
+    /// lapsed.
     pub(crate) fn find(person: Person, chat: &Chat, group: &Group) -> Option<Self> {
         let guests = chat.guests();
         if let Some(guest) = guests.get(person).or_else(|| guests.lapsed(person)) {

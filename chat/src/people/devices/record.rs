@@ -1,5 +1,5 @@
-//! One member's copy of one person's *record*: the private messages that they have sent and received, and their *marks*,
-//! which say how far they have read and what they have muted.
+//! One member's copy of one person's *record*: the private messages that they have sent and received, and their
+//! *marks*, which say how far they have read and what they have muted.
 //!
 //! Copies at different members merge in any order. A message that is inserted twice stays one, and its furthest state
 //! wins. Every change gets the next *version* number of this member, so a peer or a device can be sent just

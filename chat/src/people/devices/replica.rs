@@ -1,8 +1,7 @@
 //! This member's part in keeping one person's record: its copy, its links to other copies, and a guest's devices here.
 //!
-//! A guest's *record* has their private messages and read marks. One member, their *home*, receives those messages.
-//! Every other member with a copy exchanges all changes with the home, and each also keeps one [standby] supplied, so
-//! that the record outlives a disk.
+//! A guest's private messages arrive at one member, their home. Every other member with a copy exchanges all changes
+//! with the home, and each also keeps one [standby] supplied, so that the record outlives a disk.
 //!
 //! For example, Ana's laptop is connected to her home A, and her phone connects to B. B starts an empty copy and links
 //! to A, which sends it the record and says that it has a device. So A stays her home, and her phone is served from B's

@@ -1,12 +1,12 @@
 //! Chooses a record's *standby*: the member that keeps a second copy of a person's private messages and read marks.
 //!
 //! A record should outlive one disk, yet private text should reach few members. So every member that holds a copy
-//! chooses one other, and prefers the person's *home*, which receives their messages. For example, Ana's home A
-//! chooses B, and B then chooses A. If A is lost for good, B chooses C, and there are two copies again.
+//! chooses one other, and prefers the home, where the person's messages arrive. For example, Ana's home A chooses B,
+//! and B then chooses A. If A is lost for good, B chooses C, and there are two copies again.
 //!
-//! Only a *keeper* can be chosen: one of the group's servers, provided that its disk works. A server is a fixed voter, a
-//! spare, a headless member that is no observer, or a member whose web page guests can move to. So a colleague's laptop
-//! gets nobody else's messages.
+//! Only a *keeper* can be chosen: one of the group's servers, provided that its disk works. A server is a fixed voter,
+//! a spare, a headless member that is no observer, or a member whose web page guests can move to. So a colleague's
+//! laptop gets nobody else's messages.
 
 use group::Group;
 use overlay::PeerId;
@@ -26,8 +26,8 @@ struct Preference {
     has_copy: bool,
 }
 
-/// Keeps or replaces the `current` standby, from among the `keepers` that can hold the record. Returns `None` if none of
-/// them is a reachable peer.
+/// Keeps or replaces the `current` standby, from among the `keepers` that can hold the record. Returns `None` if none
+/// of them is a reachable peer.
 pub(super) fn choose(
     current: Option<PeerId>,
     home: PeerId,
@@ -50,8 +50,8 @@ pub(super) fn is_eligible(peer: PeerId, cx: &Context<'_>) -> bool {
     cx.peers.contains(&peer) && keepers(cx.chat, cx.group).contains(&peer)
 }
 
-/// Returns true if some peer may soon become a keeper. A member that has just joined announces its role and its web page
-/// before its disk has the history.
+/// Returns true if some peer may soon become a keeper. A member that has just joined announces its role and its web
+/// page before its disk has the history.
 pub(super) fn is_expected(cx: &Context<'_>) -> bool {
     cx.peers.iter().any(|peer| has_servers_role(*peer, cx.group) || cx.chat.pages().contains_key(peer))
 }
@@ -74,7 +74,8 @@ pub(crate) fn keepers(chat: &Chat, group: &Group) -> Vec<PeerId> {
     keepers
 }
 
-/// Returns true if this member or a reachable one is a server whether or not it has a web page, provided that it has a disk.
+/// Returns true if this member or a reachable one is a server whether or not it has a web page, provided that it has a
+/// disk.
 fn has_servers_role(peer: PeerId, group: &Group) -> bool {
     // Only its hello tells an observer from a spare.
     let is_role_known = peer == group.me().id || group.has_hello_of(peer);

@@ -1,8 +1,8 @@
 //! All the guests' records of which this member has a copy, and the limit on the memory that they take together.
 //!
-//! A *record* has one guest's private messages and read marks, and a [`Replica`] is this member's copy of it. Changes
-//! go through [`ReplicaTable::open`], which creates a missing copy, and notes the guest for the next review. That
-//! review passes the change on to devices and peers.
+//! A [`Replica`] is this member's copy of one guest's private messages and read marks. Changes go through
+//! [`ReplicaTable::open`], which creates a missing copy, and notes the guest for the next review. That review passes
+//! the change on to devices and peers.
 //!
 //! All records together may take 64 MiB. For example, if a message for Ana would exceed that while Ben has the largest
 //! record, his oldest read messages are dropped. If only unread ones are left anywhere, hers is refused.

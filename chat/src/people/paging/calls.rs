@@ -1,9 +1,8 @@
 //! The calls that one pager knows, kept so that a restart neither loses a page nor sends it again.
 //!
-//! A *call* is a message about which one person should be paged. It is *open* until it is paged, read or
-//! given up, and is then remembered as *closed*, so that it does not open again when a peer or the history
-//! shows the message once more. For example, `@ana look` opens a call that is due in ten seconds. If Ana
-//! reads it in time, the call closes without a page.
+//! A call is *open* until it is paged, read or given up, and is then remembered as *closed*, so that it does not open
+//! again when a peer or the history shows the message once more. For example, `@ana look` opens a call that is due in
+//! ten seconds. If Ana reads it in time, the call closes without a page.
 //!
 //! Two kinds of call id are *derived* from an alert instead of naming a message. A *repeat* is a reminder of an alert
 //! that nobody has taken. A *receipt* is only ever closed, and says that a person was paged about an outage.

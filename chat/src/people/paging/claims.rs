@@ -1,9 +1,9 @@
 //! Decides which of several pagers sends a page, without a leader or a quorum.
 //!
-//! A *pager* is a member with a command that rings people's phones, and a *call* is a message about which one person
-//! should be paged. All pagers know the same calls, but the phone should ring once. So every second, each pager
-//! announces its *claims*: the calls that it means to page, and those for which its command is running. It leaves a
-//! call to any pager that is running it, and to any with a lower id that means to.
+//! Several members may be able to ring Ana's phone. All these pagers know the same calls for a page, but the phone
+//! should ring once. So every second, each pager announces its *claims*: the calls that it means to page, and those for
+//! which its command is running. It leaves a call to any pager that is running it, and to any with a lower id that
+//! means to.
 //!
 //! For example, pagers 1 and 2 both claim a call for Ana, so only 1 runs its command. If 1 dies, its claims expire
 //! after five seconds, and 2 pages her. If 1's command fails, 1 *yields*: it withdraws its claims, and lets all others
@@ -74,7 +74,7 @@ impl PeerClaims {
         true
     }
 
-    /// Returns true if this pager may send a *bundle*: one page for all the alerts that wait for one person.
+    /// Returns true if this pager may send one page for all the alerts that wait for one person.
     ///
     /// After a bundle, every pager pauses that person's alerts. So two pagers must not share out its calls: the first
     /// pager that claims any of them sends them all.

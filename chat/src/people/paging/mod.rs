@@ -244,7 +244,7 @@ impl Paging {
         }
     }
 
-    /// Takes the outcome of an [`ChatAction::Page`].
+    /// Takes the outcome of a [`ChatAction::Page`].
     pub(super) fn handle_paged(&mut self, id: CallId, has_succeeded: bool, cx: &mut Context<'_>) {
         if let Some(owner) = &mut self.owner
             && id.person == Person::of(cx.me())

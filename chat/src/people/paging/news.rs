@@ -1,9 +1,8 @@
 //! Decides which alerts are still worth a page to one person.
 //!
-//! A *call* asks for a page about one message, which may report several alerts. It waits for at least some seconds, and
-//! much longer if the paging command fails. So this is decided just before the page goes out, against the
-//! table of alerts. That has a *row* for each alert, with a *post* for each message about it. The posts of
-//! one outage share an *episode*.
+//! One message may report several alerts. The call for a page about it waits for at least some seconds, and much longer
+//! if the paging command fails. So this is decided just before the page goes out, against the table of alerts. That has
+//! a row for each alert, with a post for each message about it. The posts of one outage share an *episode*.
 //!
 //! For example, a message says that `DiskFull` fires for `@ana` and `HighLoad` for `@ben`. Ana's page has
 //! only `DiskFull`. With `--notify-repeat`, she gets none at all if Ben has taken that alert meanwhile, or if

@@ -1,10 +1,9 @@
 //! Drops the open calls that need no page any more, just before a pager would send them.
 //!
-//! A *call* asks for a page to one person about one message, and waits some seconds before it is due. Much
-//! can happen in that time. Suppose that Ben writes `@ana lok` and corrects it to `@ana look`. Each version
-//! has a call of its own, but Ana should get one page. If the first is still open, it is dropped, because an
-//! edit retracts the earlier version. If she was already paged about it, the second is dropped instead. A
-//! call is also dropped if its account is gone.
+//! A call for a page waits some seconds before it is due. Much can happen in that time. Suppose that Ben writes
+//! `@ana lok` and corrects it to `@ana look`. Each version has a call of its own, but Ana should get one page. If the
+//! first is still open, it is dropped, because an edit retracts the earlier version. If she was already paged about it,
+//! the second is dropped instead. A call is also dropped if its account is gone.
 //!
 //! Only calls that are due are judged, because before that the facts about their accounts may still be on their way.
 
@@ -59,8 +58,8 @@ pub(super) fn drop_twins(calls: &mut Calls, scheduler: &Scheduler, chat: &Chat, 
     }
 }
 
-/// Returns true if a call is about an alert that is open, untaken and was posted within the last day. The sender may not
-/// post that alert again for hours, so its page is worth trying for as long as that holds.
+/// Returns true if a call is about an alert that is open, untaken and was posted within the last day. The sender may
+/// not post that alert again for hours, so its page is worth trying for as long as that holds.
 pub(super) fn awaits_taker(open: &OpenCall, calls: &Calls, view: View<'_>) -> bool {
     let needs_somebody = |row: &Row| row.is_open() && !row.is_taken(view.chat) && row.is_fresh(view.now);
     let CallId { message, person } = open.call.id;

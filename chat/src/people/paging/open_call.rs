@@ -1,12 +1,11 @@
 //! One call that still awaits its page, with what this pager has learnt from trying to send it.
 //!
-//! A *call* is a message about which one person should be paged, so `@ana @ben look` makes two. Pagers
-//! exchange and store only the [`Call`] itself. [`OpenCall`] adds what is local to one pager: when the call
-//! is due, and how it has failed.
+//! `@ana @ben look` makes two calls, one for each person. Pagers exchange and store only the [`Call`] itself.
+//! [`OpenCall`] adds what is local to one pager: when the call is due, and how it has failed.
 //!
 //! The failures tell a broken push service from one text that the service refuses. For example, if the page about
 //! `DiskFull` fails while a later one about `HighLoad` gets through, the text is to blame. The first call is then
-//! *quarantined*: it is retried on its own, and the person's other pages do not wait for it.
+//! quarantined: it is retried on its own, and the person's other pages do not wait for it.
 
 use std::sync::Arc;
 use std::time::Instant;

@@ -1,9 +1,9 @@
 //! Assembles the page that the paging command gets for one person's alerts.
 //!
-//! The command takes one [`Call`]: a message, its recipient, and some details. Usually that is the message
-//! that reported the alerts, and this only adds the details, such as a summary and the target of the link.
-//! But a *bundle* stands for several messages, and a *repeat* (a reminder of an untaken alert) for none, so
-//! for those the summary replaces the text. It also does for a message that is retracted, or whose outage is over.
+//! The command takes one [`Call`]: a message, its recipient, and some details. Usually that is the message that
+//! reported the alerts, and this only adds the details, such as a summary and the target of the link. But a bundle
+//! stands for several messages, and a reminder of an untaken alert for none, so for those the summary replaces the
+//! text. It also does for a message that is retracted, or whose outage is over.
 //!
 //! For example, if a reminder of `DiskFull` and a first message about `HighLoad` both wait for Ana, she gets one page
 //! with the line `2 alerts`, then `HighLoad`, and then `DiskFull`.
@@ -41,7 +41,8 @@ pub(super) fn assemble(calls: &[&OpenCall], items: Vec<NewsItem<'_>>, view: View
     page
 }
 
-/// Keeps one item for each alert: a missed outage, or else the last that comes from a message, or else the last reminder.
+/// Keeps one item for each alert: a missed outage, or else the last that comes from a message, or else the last
+/// reminder.
 fn one_for_each_alert(mut items: Vec<NewsItem<'_>>) -> Vec<NewsItem<'_>> {
     // This puts the preferred items first. The sort is stable, so among equals the later ones stay in front.
     items.reverse();

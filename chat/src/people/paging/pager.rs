@@ -1,14 +1,13 @@
 //! Drives one paging command: it opens the calls for it, and starts a run of the command when one is due.
 //!
-//! A *call* asks for a page to one person about one message. For example, `@ana look` opens a call for Ana, which is
-//! due in ten seconds. While any call is open, the pager *ticks* once a second. It drops the calls that have become
-//! needless, asks the [`Scheduler`] which go next, and announces to the other pagers which calls it *claims*, so that
-//! only one of them pages her. If Ana has not read the message in time, it emits [`ChatAction::Page`]. The driver runs
-//! the command, and reports to [`Pager::handle_paged`]. A success closes the call, and after a failure it is tried
-//! again.
+//! For example, `@ana look` opens a call for Ana, which is due in ten seconds. While any call is open, the pager
+//! *ticks* once a second. It drops the calls that have become needless, asks the [`Scheduler`] which go next, and
+//! announces to the other pagers which calls it claims, so that only one of them pages her. If Ana has not read the
+//! message in time, it emits [`ChatAction::Page`]. The driver runs the command, and reports to [`Pager::handle_paged`].
+//! A success closes the call, and after a failure it is tried again.
 //!
-//! A member has one pager for the accounts, and may have another for its *owner*, the person who runs it. The owner's
-//! calls are due at once, and concern no other member.
+//! A member has one pager for the accounts, and may have another for its owner, who runs it. The owner's calls are due
+//! at once, and concern no other member.
 
 use std::cell::LazyCell;
 use std::collections::BTreeSet;

@@ -1,14 +1,14 @@
 //! Decides what one person's queue of pages sends next, and how long it backs off after a failure.
 //!
-//! A *call* asks for a page to one person. Each person has two queues, so that a colleague's call never waits behind a
-//! storm of alerts. Normally a queue sends its oldest call. With `--notify-repeat`, the queue of alerts sends all that
-//! waits as one *bundle* instead, and then rests for the bundle interval.
+//! Each person has two queues, so that the page about a colleague's message never waits behind a storm of alerts.
+//! Normally a queue sends its oldest call. With `--notify-repeat`, the queue of alerts sends all that waits as one
+//! *bundle* instead, and then rests for the bundle interval.
 //!
 //! A failure pauses the whole queue: for 2 s, then 10 s, and so on up to a minute. If the oldest call fails again,
 //! another is tried at once as a *probe*. For example, if Ana's page about `DiskFull` fails twice and the probe about
-//! `HighLoad` gets through, the push service works and refuses only that text. The scheduler then *quarantines* its
-//! call, which is retried apart from the queue. If the text is somewhere in a bundle, the queue *splits*: it sends one
-//! topic at a time until the text is found.
+//! `HighLoad` gets through, the push service works and refuses only that text. The scheduler then quarantines its call,
+//! which is retried apart from the queue. If the text is somewhere in a bundle, the queue *splits*: it sends one topic
+//! at a time until the text is found.
 
 use std::time::{Duration, Instant};
 

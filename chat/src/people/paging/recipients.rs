@@ -2,7 +2,7 @@
 //!
 //! A message calls those whom it mentions, and the author of the message that it replies to. `@ana look` calls the
 //! account `ana`, and also an account whose guest has chosen that nickname. `@all` calls everybody. An alert whose
-//! mentions match nobody, such as a mistyped `@anna`, calls the *fallback* account of `--notify-fallback` instead.
+//! mentions match nobody, such as a mistyped `@anna`, calls the fallback account of `--notify-fallback` instead.
 //!
 //! [`Recipients`] is an index of all names that one paging command answers to, so a text is searched once, however many
 //! people there are. It is built for one moment and then dropped, because accounts and names change.

@@ -1,10 +1,9 @@
 //! Pages people again and again about an alert that nobody has taken, for `--notify-repeat`.
 //!
-//! The time since an outage began is divided into *rounds* of the given interval. In each round but the
-//! zeroth, this opens a call (a request for a page) for everybody whom the alert mentions, and for the
-//! fallback account. With an interval of five minutes, an alert for `@ben` at 10:00:00 pages him at 10:00:10
-//! through its own message. Round 1 pages him at 10:05:10, round 2 at 10:10:10, and so on until somebody
-//! takes the alert, it ends, or its last message is a day old.
+//! The time since an outage began is divided into *rounds* of the given interval. In each round but the zeroth, this
+//! opens a call for a page for everybody whom the alert mentions, and for the fallback account. With an interval of
+//! five minutes, an alert for `@ben` at 10:00:00 pages him at 10:00:10 through its own message. Round 1 pages him at
+//! 10:05:10, round 2 at 10:10:10, and so on until somebody takes the alert, it ends, or its last message is a day old.
 //!
 //! Rounds are counted from the time in the outage's first message, which the table of alerts calls its *episode*. So
 //! all pagers derive the same call ids without telling each other, and can agree on which of them sends each page.

@@ -1,15 +1,15 @@
 //! Decides for which calls a pager runs its command next, and draws the conclusions from each success or failure.
 //!
-//! A *call* asks for a page to one person, and a *run* is one execution of the paging command. The due calls are sorted
-//! into [queues](super::queue): two for each person, one for alerts and one for people's calls. People's queues go
-//! first, and otherwise the queue that was served longest ago. So if 100 alerts wait for Ana and one for Ben, his goes
-//! out after her first at the latest, and a colleague's `@ana look` waits for none of them.
+//! The calls whose pages are due are sorted into [queues](super::queue): two for each person, one for alerts and one
+//! for people's calls. People's queues go first, and otherwise the queue that was served longest ago. So if 100 alerts
+//! wait for Ana and one for Ben, his goes out after her first at the latest, and a colleague's `@ana look` waits for
+//! none of them.
 //!
-//! A failure pauses its queue. The cause is either the push service, or one text that it refuses. If one call
-//! fails while another of the same queue gets through, the text is to blame, and its call is *quarantined*:
-//! it is retried on its own, and the queue moves on. With `--notify-repeat`, a person's alerts go out
-//! together as a *bundle*. A failed bundle does not show which text is to blame, so the queue then *splits*,
-//! and sends one topic (roughly, one alert) at a time.
+//! A failure pauses its queue. The cause is either the push service, or one text that it refuses. If one call fails
+//! while another of the same queue gets through, the text is to blame, and its call is *quarantined*: it is retried on
+//! its own, and the queue moves on. With `--notify-repeat`, a person's alerts go out together as a bundle. A failed
+//! bundle does not show which text is to blame, so the queue then splits, and sends one topic (roughly, one alert) at a
+//! time.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};

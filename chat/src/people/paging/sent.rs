@@ -3,10 +3,10 @@
 //! Suppose that `DiskFull` fires at 10:00 and resolves at 10:01, and that the resolution reaches this member first.
 //! Once Ana has been paged with "resolved", a page with "firing" would leave her believing that the disk is still full.
 //!
-//! The table of alerts (the *board*) normally says which of two messages is later. But it lacks messages while two
-//! histories merge, and another member can ask for a page before the message itself has arrived. So each pager also
-//! remembers the last state that it has sent to each person about each alert, and falls back on the messages' times.
-//! This memory does not survive a restart.
+//! The table of alerts normally says which of two messages is later. But it lacks messages while two histories merge,
+//! and another member can ask for a page before the message itself has arrived. So each pager also remembers the last
+//! state that it has sent to each person about each alert, and falls back on the messages' times. This memory does not
+//! survive a restart.
 
 use std::collections::BTreeMap;
 

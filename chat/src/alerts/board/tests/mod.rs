@@ -378,7 +378,8 @@ impl Log {
         self.append(minute, Person([name.as_bytes()[0]; 6]), name, text, &annotation);
     }
 
-    /// Gives a plain `ack`, and says what it has taken. `paged` has the headlines of the alerts that have paged its author.
+    /// Gives a plain `ack`, and says what it has taken. `paged` has the headlines of the alerts that have paged its
+    /// author.
     fn ack(&mut self, minute: u64, name: &str, paged: &[&str]) -> String {
         let names = Audience::default().with_reserved([name.parse().unwrap()].into());
         let identities = &[Person([name.as_bytes()[0]; 6])];

@@ -4,9 +4,8 @@
 //! every other member's copy that it meets, so that none of them can bring the message back. Later the entry goes too.
 //!
 //! For example, a message for the account Ana is first kept on day 0. If she reads it on day 20, its text is erased on
-//! day 27, and the tombstone goes on day 97. If she never reads it, all of it goes on day 90. A *plain*
-//! guest, who has no account, loses every message after seven days. A full record drops entries sooner, in
-//! the order of [`EvictionRank`].
+//! day 27, and the tombstone goes on day 97. If she never reads it, all of it goes on day 90. A guest without an
+//! account loses every message after seven days. A full record drops entries sooner, in the order of [`EvictionRank`].
 
 use group::Timestamp;
 use history::MessageId;
