@@ -8,8 +8,8 @@ use std::process::Command;
 use std::thread;
 
 use folkmoot::{Secret, SecretFile, Secrets};
-use mesh_tests::places::{eventually, eventually_within};
-use mesh_tests::{Outcome, PATIENCE, Process, SOLE_FOUNDING, ports, program, unique_group};
+use mesh_tests::places::eventually;
+use mesh_tests::{Outcome, PATIENCE, Process, ports, program, unique_group};
 
 use crate::release::Release;
 
@@ -138,7 +138,7 @@ fn the_program_runs_under_the_released_units_and_settings() {
         thread::spawn(move || while systemd.recv(&mut [0; 1024]).is_ok() {});
 
         let leads = format!("--silent --fail --noproxy * --cacert web.crt https://localhost:{web}/leader");
-        eventually_within(SOLE_FOUNDING, "alpha leads", || {
+        eventually("alpha leads", || {
             Outcome::of("curl", Command::new("curl").args(leads.split(' ')).current_dir(&root)).code == 0
         });
         if path == JOB_UNIT {

@@ -1,7 +1,7 @@
 //! A group of the release is upgraded, and then raised to level 4.
 
-use mesh_tests::places::{eventually, eventually_within};
-use mesh_tests::{Control, PATIENCE, Process, ports, program};
+use mesh_tests::places::eventually;
+use mesh_tests::{Control, Process, ports, program};
 use rustix::process::Signal;
 use serde_json::json;
 
@@ -52,7 +52,7 @@ fn a_group_of_the_release_keeps_its_keys_and_locks_and_then_keeps_the_release_ou
     let going_back = Process::spawn("carol", &mut trio.worker("carol", &released, "--port 0 --data-dir carol"));
     assert_eq!(going_back.exit_code(), 6, "{:?}", going_back.stderr());
     let _newcomer = Process::spawn("dave", &mut trio.worker("dave", &released, "--port 0 --data-dir dave"));
-    eventually_within(2 * PATIENCE, "the group says why it keeps the newcomer out", || {
+    eventually("the group says why it keeps the newcomer out", || {
         trio.voter(0).stderr().concat().contains("this group's level needs 0.2.0")
     });
 }

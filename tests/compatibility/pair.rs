@@ -4,8 +4,8 @@ use std::fs::{self, DirBuilder, Permissions};
 use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 
-use mesh_tests::places::{eventually, eventually_within, place_of};
-use mesh_tests::{Cluster, Launch, PATIENCE, ports, program};
+use mesh_tests::places::{eventually, place_of};
+use mesh_tests::{Cluster, Launch, ports, program};
 use rustix::process::Signal;
 use serde_json::json;
 
@@ -48,9 +48,7 @@ impl Pair {
         };
         self.mesh.start(launch).ready();
         self.mesh.all_linked();
-        eventually_within(2 * PATIENCE, "alice holds the lease", || {
-            self.mesh.peer("alice").ask(json!({"do": "leader"}))["lease"] == true
-        });
+        eventually("alice holds the lease", || self.mesh.peer("alice").ask(json!({"do": "leader"}))["lease"] == true);
         self.mesh.all("alice leads", |peer| peer.view().leader.is_some_and(|leader| leader.name == "alice"));
     }
 

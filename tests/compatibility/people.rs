@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use mesh_tests::http::Visitor;
-use mesh_tests::places::{eventually, eventually_within, until_voters};
-use mesh_tests::{Cluster, Launch, PATIENCE, Peer, program};
+use mesh_tests::places::{eventually, until_voters};
+use mesh_tests::{Cluster, Launch, Peer, program};
 use serde_json::json;
 
 use crate::release::Release;
@@ -41,7 +41,7 @@ fn ended_links_stay_refused_at_a_release_after_a_confirmation_that_did_not_know_
     start(&mut mesh, "alice", program::node());
     start(&mut mesh, "old", &release.node());
     for peer in mesh.live() {
-        eventually_within(3 * PATIENCE, "only dee is admitted", || {
+        eventually("only dee is admitted", || {
             [&url, &dee, &ana, &ben, &cy].map(|it| is_refused(it, peer)) == [false, false, true, true, true]
         });
     }
@@ -88,7 +88,7 @@ fn a_sign_out_beside_a_release_ends_the_link_once_that_is_upgraded() {
     mesh.peer("old").leave();
     mesh.start(launch(&mesh, "old")).ready();
     for peer in mesh.live() {
-        eventually_within(3 * PATIENCE, "the link has ended", || is_refused(&link, peer) && is_refused(&browser, peer));
+        eventually("the link has ended", || is_refused(&link, peer) && is_refused(&browser, peer));
     }
 }
 

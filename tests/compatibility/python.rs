@@ -69,6 +69,6 @@ fn run_tests(modules: &[&str]) {
 /// Runs a command that must succeed, and returns its output.
 fn run(command: &mut Command) -> String {
     let process = Process::spawn("python", command);
-    assert_eq!(process.exit_code_within(18 * PATIENCE), 0);
+    assert_eq!(process.exit_code_within(3 * PATIENCE), 0);
     process.stdout().concat()
 }

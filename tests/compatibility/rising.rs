@@ -1,7 +1,7 @@
 //! A group of the release without `--voters` is upgraded, and rises to level 4 by itself.
 
-use mesh_tests::places::{eventually, eventually_within, history, place_of, until_voters};
-use mesh_tests::{Cluster, Event, Launch, PATIENCE, Peer, program};
+use mesh_tests::places::{eventually, history, place_of, until_voters};
+use mesh_tests::{Cluster, Event, Launch, Peer, program};
 use serde_json::json;
 
 use crate::release::Release;
@@ -101,7 +101,7 @@ fn a_member_of_the_release_that_returns_at_level_4_is_refused_and_catches_up_onc
 
     mesh.start(of_the_release(&mesh, "bob")).ready();
     mesh.peer("bob").process().complaint("bob's reason", |line| line.contains("it speaks version 904 of the protocol"));
-    eventually_within(2 * PATIENCE, "alice says why she keeps him out", || {
+    eventually("alice says why she keeps him out", || {
         mesh.peer("alice").process().stderr().concat().contains("this group's level needs 0.2.0: upgrade that member")
     });
     mesh.peer("bob").say("while refused");

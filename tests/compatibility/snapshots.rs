@@ -4,8 +4,8 @@ use std::fs;
 use std::path::Path;
 
 use mesh_tests::kv::Kv;
-use mesh_tests::places::{eventually, eventually_within};
-use mesh_tests::{PATIENCE, ports, program};
+use mesh_tests::places::eventually;
+use mesh_tests::{ports, program};
 use rustix::process::Signal;
 
 use crate::release::Release;
@@ -48,7 +48,7 @@ fn replace_a_voter(release: Release, holder: &Path, newcomer: &Path) {
     for keys in (0..KEYS).collect::<Vec<_>>().chunks(20) {
         write(&alice, &keys.iter().map(|key| format!("set {key} {}", value(*key))).collect::<Vec<_>>());
     }
-    eventually_within(3 * PATIENCE, "the logs are cut", || {
+    eventually("the logs are cut", || {
         write(&alice, &[format!("set filler {}", value(0))]);
         NAMES[..2].iter().all(|name| log_lacks_the_first_value(&home.path().join(name)))
     });
@@ -73,7 +73,7 @@ fn value(key: usize) -> String {
 
 /// Repeats writes that fail, as they may while the leader changes.
 fn write(member: &Kv, requests: &[String]) {
-    eventually_within(3 * PATIENCE, "the values are written", || {
+    eventually("the values are written", || {
         member.ask_all(requests).iter().filter(|answer| *answer == "ok").count() == requests.len()
     });
 }
@@ -87,7 +87,7 @@ fn log_lacks_the_first_value(data_dir: &Path) -> bool {
 }
 
 fn until_it_has_the_state(member: &Kv) {
-    eventually_within(3 * PATIENCE, "the snapshot is loaded", || member.ask("peek first") == format!("value {FIRST}"));
+    eventually("the snapshot is loaded", || member.ask("peek first") == format!("value {FIRST}"));
     let requests: Vec<_> = (0..KEYS).map(|key| format!("peek {key}")).collect();
     let expected: Vec<_> = (0..KEYS).map(|key| format!("value {}", value(key))).collect();
     eventually("the state is whole", || member.ask_all(&requests) == expected);

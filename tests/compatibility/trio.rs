@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use folkmoot::{Secret, SecretFile, Secrets};
-use mesh_tests::places::{eventually, eventually_within};
-use mesh_tests::{Home, Outcome, PATIENCE, Process, ports, program, unique_group};
+use mesh_tests::places::eventually;
+use mesh_tests::{Home, Outcome, Process, ports, program, unique_group};
 use rustix::process::Signal;
 use serde_json::{Value, json};
 
@@ -64,7 +64,7 @@ impl Trio {
     /// Starts the current program on alice's restored directory and two empty ones, and takes over from the old voters.
     pub(crate) fn start_restored(&mut self) {
         self.voters = (0..3).map(|at| self.start_voter(at, program::node())).collect();
-        eventually_within(2 * PATIENCE, "the takeover succeeds", || {
+        eventually("the takeover succeeds", || {
             self.run("alice", "takeover alice bob carol");
             self.ask("alice", "status")["quorum"] == true
         });
@@ -135,7 +135,7 @@ impl Trio {
 
     /// Waits until the latest job is alive, under the lease that this member holds.
     pub(crate) fn until_the_job_runs_at(&self, name: &str) {
-        eventually_within(2 * PATIENCE, &format!("the job runs at {name}"), || {
+        eventually(&format!("the job runs at {name}"), || {
             let leader = self.ask(name, "leader");
             self.starts().pop().is_some_and(|job| {
                 let is_alive = Path::new("/proc").join(&job.pid).join("exe").exists();

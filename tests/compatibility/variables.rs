@@ -3,8 +3,8 @@
 use std::fs;
 
 use mesh_tests::http::Visitor;
-use mesh_tests::places::{eventually, eventually_within};
-use mesh_tests::{Cluster, Control, Home, Outcome, PATIENCE, help, unique_group};
+use mesh_tests::places::eventually;
+use mesh_tests::{Cluster, Control, Home, Outcome, help, unique_group};
 use serde_json::json;
 
 use crate::recording::assert_compatible;
@@ -105,7 +105,7 @@ fn the_pager_of_accounts_keeps_its_variables_and_input() {
         alice.ask(json!({"do": "msg", "to": "ben", "text": "call me", "keep": true}));
         for name in ["ana", "ben"] {
             let page = home.path(&format!("{name} at alice of {}", mesh.group()));
-            eventually_within(3 * PATIENCE, &format!("{name} is paged"), || page.exists());
+            eventually(&format!("{name} is paged"), || page.exists());
             recording.shape(name, &serde_json::from_slice(&fs::read(page).unwrap()).unwrap());
         }
     });

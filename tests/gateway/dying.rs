@@ -4,7 +4,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use mesh_tests::client::{Client, ERROR, JOIN, MESSAGE};
-use mesh_tests::{Cluster, ports};
+use mesh_tests::{Cluster, PATIENCE, ports};
 
 use super::{mesh, users_are};
 
@@ -75,18 +75,18 @@ fn a_peer_that_is_still_joining_greets_its_clients_and_tells_them_that_they_cann
     let mut mesh = Cluster::empty();
     let (nobody, gateway) = (ports::free(), ports::free());
     let launch = mesh.launch("alice").leader(format!("127.0.0.1:{nobody}")).with("--gateway", gateway);
-    mesh.start(launch.with("--join-timeout", 30));
+    mesh.start(launch.with("--join-timeout", "1h"));
     let mut early = eventually_connect(gateway);
-    early.hears_something(Duration::from_secs(5));
+    early.hears_something(PATIENCE);
     early.send(JOIN, "dora");
-    assert_eq!(early.answer_within(Duration::from_secs(10), JOIN).as_deref(), Some("\u{1}"));
-    let why = early.answer_within(Duration::from_secs(5), ERROR).unwrap();
+    assert_eq!(early.answer_within(PATIENCE, JOIN).as_deref(), Some("\u{1}"));
+    let why = early.answer_within(PATIENCE, ERROR).unwrap();
     assert!(why.contains("no leader answered within 5 s"), "{why}");
 }
 
 /// A connection to a peer that may not listen yet.
 fn eventually_connect(port: u16) -> Client {
-    let deadline = Instant::now() + Duration::from_secs(10);
+    let deadline = Instant::now() + PATIENCE;
     loop {
         match Client::try_connect_to(port) {
             Ok(client) => return client,

@@ -3,7 +3,6 @@
 use std::fs;
 use std::process::Command;
 use std::sync::Arc;
-use std::time::Duration;
 
 use mesh_tests::client::{Client, DIRECT};
 use mesh_tests::{Bell, Cluster, Outcome, PATIENCE, Peer, Process, program};
@@ -48,18 +47,10 @@ impl Chat {
 
     /// Waits for the line to be shown once more than `before` times.
     fn shows_again(&self, line: &str, before: usize) {
-        self.shows_more(PATIENCE, line, before);
-    }
-
-    fn shows_within(&self, limit: Duration, line: &str) {
-        self.shows_more(limit, line, 0);
-    }
-
-    fn shows_more(&self, limit: Duration, line: &str, before: usize) {
         let shown = || self.process.stdout().iter().filter(|shown| *shown == line).count();
         let look = || (shown() > before).then_some(());
         let show = |_| panic!("no `{line}` in {:#?} {:#?}", self.process.stdout(), self.process.stderr());
-        self.bell.wait(limit, look).ok_or(()).unwrap_or_else(show);
+        self.bell.wait(PATIENCE, look).ok_or(()).unwrap_or_else(show);
     }
 
     fn shows(&self, line: &str) {
@@ -150,7 +141,7 @@ fn a_python_client_leaves_a_peer_that_hangs() {
     let Some(dora) = Chat::python("dora", &[mesh.peer("bob"), mesh.peer("alice")]) else { return };
     dora.shows("**you are dora** (@help lists the commands)");
     mesh.peer("bob").stop();
-    dora.shows_within(Duration::from_secs(40), "**the connection is lost: trying the next**");
+    dora.shows("**the connection is lost: trying the next**");
     dora.shows_again("**you are dora** (@help lists the commands)", 1);
     users_are(&mesh, &["dora"]);
     mesh.peer("bob").resume();

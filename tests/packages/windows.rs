@@ -40,7 +40,7 @@ impl Wine {
         let serve =
             "wineserver --persistent; wineboot >/dev/null 2>&1 </dev/null; echo up; read -r _; wineserver --kill";
         let server = Process::start("wine", &mut shell(&format!("{{ {serve}; }} 2>/dev/null")), Arc::default(), |_| ());
-        mesh_tests::places::eventually_within(mesh_tests::PATIENCE * 10, "Wine is up", || !server.stdout().is_empty());
+        mesh_tests::places::eventually_within(mesh_tests::PATIENCE * 2, "Wine is up", || !server.stdout().is_empty());
         Self { home, server }
     }
 

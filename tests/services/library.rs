@@ -41,7 +41,7 @@ fn a_handover_waits_for_the_guard() {
     on_own_event_loop(|| {
         let trio = Trio::new();
         block_on(async {
-            let [alice, bob, _carol] = found(&trio, Duration::from_secs(30)).await;
+            let [alice, bob, _carol] = found(&trio, PATIENCE).await;
             let guard = alice.leading().await.unwrap();
             let fence = guard.fence();
             assert!(guard.is_valid() && guard.valid_until() > Instant::now());

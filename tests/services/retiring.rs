@@ -11,9 +11,6 @@ use rustix::process::Signal;
 use crate::hosts::Hosts;
 use crate::trio::fails;
 
-/// Time enough for a repair and its first retry.
-const REPAIR: Duration = Duration::from_secs(60);
-
 #[test]
 #[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn the_spares_of_a_shrunk_group_can_go_once_no_file_is_at_risk() {
@@ -28,7 +25,7 @@ fn the_spares_of_a_shrunk_group_can_go_once_no_file_is_at_risk() {
     let voter = leader().unwrap();
     // Beside its spares, a sole voter always has the finding `quorum_at_risk`.
     let is_at_risk = || hosts.run(voter, "doctor --json").stdout.concat().contains("files_at_risk");
-    eventually_within(REPAIR, "no file is at risk", || !is_at_risk());
+    eventually("no file is at risk", || !is_at_risk());
     hosts.wipe(&"abcx".replace(voter, ""));
     for (number, file) in files.iter().enumerate() {
         assert_eq!(hosts.succeed(voter, &format!("fetch {file} --output -")), format!("file {number}"));
@@ -179,7 +176,7 @@ fn await_chat(hosts: &Hosts, host: char) {
 }
 
 fn await_health(hosts: &Hosts, host: char) {
-    eventually_within(REPAIR, "doctor passes", || hosts.run(host, "doctor --cluster").code == 0);
+    eventually("doctor passes", || hosts.run(host, "doctor --cluster").code == 0);
 }
 
 /// Shares a file of one line, and returns its id.

@@ -3,19 +3,16 @@
 use std::time::{Duration, Instant};
 
 use mesh_tests::Process;
-use mesh_tests::places::eventually_within;
+use mesh_tests::places::eventually;
 use rustix::process::Signal;
 
 use crate::trio::Trio;
-
-/// Far less than the `--timeout` of the first test, and far more than that of the second.
-const PATIENCE: Duration = Duration::from_secs(25);
 
 #[test]
 fn nobody_waits_for_a_voter_whose_host_refuses_the_connection() {
     let trio = Trio::new();
     trio.found(&[]).iter().rev().for_each(stop);
-    let _members = [0, 1].map(|at| trio.start(at, &["--timeout", "60s"]));
+    let _members = [0, 1].map(|at| trio.start(at, &["--timeout", "10m"]));
     until_one_has_a_fence(&trio);
 }
 
@@ -32,7 +29,7 @@ fn a_silent_voter_gets_the_whole_timeout_to_answer() {
 }
 
 fn until_one_has_a_fence(trio: &Trio) {
-    eventually_within(PATIENCE, "one of them leads a quorum", || (0..2).any(|at| trio.status(at)["fence"].is_string()));
+    eventually("one of them leads a quorum", || (0..2).any(|at| trio.status(at)["fence"].is_string()));
 }
 
 fn stop(member: &Process) {

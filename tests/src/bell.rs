@@ -3,11 +3,11 @@
 use std::sync::{Condvar, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-/// The longest time for which a test waits, unless it names another limit. The benchmarks measure the speed.
-pub const PATIENCE: Duration = Duration::from_secs(10);
-
-/// The same for the founding of a group by one voter with a `--leader`, which first listens for spares.
-pub const SOLE_FOUNDING: Duration = Duration::from_secs(30);
+/// The longest time for which a test waits for something that must happen.
+///
+/// It only turns a hang into a failure, so it is generous enough for an overloaded machine, and costs a passing test
+/// nothing. To show that some timeout is not what ends a wait, a test sets that timeout far above this one.
+pub const PATIENCE: Duration = Duration::from_secs(60);
 
 /// Rung whenever a watched process says or does something.
 #[derive(Debug, Default)]

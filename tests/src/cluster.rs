@@ -271,17 +271,12 @@ impl Cluster {
     ///
     /// If they have not within [`PATIENCE`].
     pub fn all_linked(&self) {
-        self.all_linked_within(PATIENCE);
-    }
-
-    /// The same with a limit of its own.
-    pub fn all_linked_within(&self, limit: Duration) {
         let began = std::time::Instant::now();
         let live = self.live();
         for peer in &live {
             while peer.links() + 1 != live.len() {
                 let links = peer.links();
-                assert!(began.elapsed() < limit, "{} has {links} links in a mesh of {}", peer.name(), live.len());
+                assert!(began.elapsed() < PATIENCE, "{} has {links} links in a mesh of {}", peer.name(), live.len());
                 thread::sleep(POLL);
             }
         }

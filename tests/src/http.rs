@@ -2,15 +2,12 @@
 
 use std::io::{BufRead as _, BufReader, ErrorKind, Read as _, Write as _};
 use std::net::TcpStream;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use serde_json::{Value, json};
 
 use crate::bell::PATIENCE;
 use crate::peer::Peer;
-
-/// The longest wait for more of an answer: a browser takes its time to start.
-const ANSWER: Duration = Duration::from_secs(30);
 
 /// A person with a link to the page of a member.
 #[derive(Clone, Debug)]
@@ -58,7 +55,7 @@ pub fn exchange(port: u16, request: &[u8]) -> Answer {
 /// Nobody listens, or the answer has no end.
 pub fn attempt(port: u16, request: &[u8]) -> Result<Answer, String> {
     let mut stream = TcpStream::connect(("127.0.0.1", port)).map_err(|error| format!("port {port}: {error}"))?;
-    stream.set_read_timeout(Some(ANSWER)).map_err(|error| error.to_string())?;
+    stream.set_read_timeout(Some(PATIENCE)).map_err(|error| error.to_string())?;
     // A server that refuses a long request does not read its end.
     let _ = stream.write_all(request);
     let (mut bytes, mut chunk) = (Vec::new(), [0; 1 << 14]);
@@ -71,7 +68,7 @@ pub fn attempt(port: u16, request: &[u8]) -> Result<Answer, String> {
             Ok(0) => return Ok(answer),
             Ok(read) => bytes.extend_from_slice(&chunk[..read]),
             Err(error) if [ErrorKind::WouldBlock, ErrorKind::TimedOut].contains(&error.kind()) => {
-                return Err(format!("no end of the answer within {ANSWER:?}: {answer:?}"));
+                return Err(format!("no end of the answer within {PATIENCE:?}: {answer:?}"));
             }
             Err(error) if error.kind() == ErrorKind::Interrupted => {}
             Err(_) => return Ok(answer),

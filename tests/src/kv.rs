@@ -45,7 +45,7 @@ impl Kv {
         let serving = self.0.line("its address", |line| line.starts_with(SERVING));
         let stream = TcpStream::connect(&serving[SERVING.len()..]).expect("the store accepts clients");
         // The store itself waits for a quorum, and then for its state.
-        stream.set_read_timeout(Some(2 * PATIENCE)).expect("a socket that is open takes its settings");
+        stream.set_read_timeout(Some(PATIENCE)).expect("a socket that is open takes its settings");
         thread::scope(|scope| {
             scope.spawn(|| (&stream).write_all((requests.join("\n") + "\n").as_bytes()));
             BufReader::new(&stream).lines().take(requests.len()).map(|line| line.expect("the store answers")).collect()

@@ -3,7 +3,6 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::bell::PATIENCE;
 use crate::process::Process;
 use crate::program;
 
@@ -163,13 +162,13 @@ impl Outcome {
     ///
     /// # Panics
     ///
-    /// If it runs for longer than twice [`PATIENCE`]: the longest that a failing join may take by default, and some.
+    /// If it runs for longer than [`PATIENCE`](crate::PATIENCE).
     pub fn of(label: &str, command: &mut Command) -> Self {
         // Where lines are counted, none is wanted that was not asked for here.
         let command = command.env_remove("RUST_LOG");
         let process = Process::spawn(label, command);
         process.close_stdin();
-        let code = process.exit_code_within(PATIENCE * 2);
+        let code = process.exit_code();
         Self { code, stdout: process.stdout(), stderr: process.stderr() }
     }
 

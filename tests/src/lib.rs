@@ -56,7 +56,7 @@ mod view;
 pub mod votes;
 pub mod watch;
 
-pub use bell::{Bell, PATIENCE, SOLE_FOUNDING};
+pub use bell::{Bell, PATIENCE};
 pub use cases::side_by_side;
 pub use cluster::{Cluster, Recipe, unique_group};
 pub use control::Control;

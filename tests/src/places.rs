@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 pub use crate::cluster::until_voters;
 pub use crate::polling::{eventually, eventually_within};
-use crate::{Cluster, PATIENCE, Peer};
+use crate::{Cluster, Peer};
 
 /// Returns the place of a line, once this peer has reported it.
 pub fn place_of(peer: &Peer, id: &str) -> u64 {
@@ -39,7 +39,7 @@ pub fn until_merged(mesh: &Cluster, messages: usize) {
     let places = |peer: &Peer| -> Vec<_> {
         history(peer).into_iter().map(|entry| (entry["index"].clone(), entry["id"].clone())).collect()
     };
-    eventually_within(3 * PATIENCE, "all members have the same messages at the same indexes", || {
+    eventually("all members have the same messages at the same indexes", || {
         let histories: Vec<_> = mesh.live().into_iter().map(places).collect();
         histories.iter().all(|history| history.len() == messages && *history == histories[0])
     });

@@ -3,8 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::PATIENCE;
-use crate::polling::eventually_within;
+use crate::polling::eventually;
 
 /// The word that tests retract. The recorded stores of the releases have it too.
 pub const SECRET: &str = "hunter2";
@@ -31,11 +30,11 @@ pub fn with_text(path: &Path, text: &str) -> Vec<PathBuf> {
 
 /// Waits until a file below a path has the secret.
 pub fn until_stored(path: &Path) {
-    eventually_within(PATIENCE, &format!("{} has the secret", path.display()), || !with_secret(path).is_empty());
+    eventually(&format!("{} has the secret", path.display()), || !with_secret(path).is_empty());
 }
 
 /// Waits until no file below a path has the secret.
 pub fn until_erased(path: &Path) {
     let what = format!("the secret has left {:?}", with_secret(path));
-    eventually_within(2 * PATIENCE, &what, || with_secret(path).is_empty());
+    eventually(&what, || with_secret(path).is_empty());
 }

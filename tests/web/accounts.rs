@@ -7,7 +7,7 @@ use std::time::Instant;
 use folkmoot::{Secret, SecretFile, Secrets};
 use mesh_tests::client::Client;
 use mesh_tests::http::{EventStream, Visitor, exchange};
-use mesh_tests::places::{eventually, eventually_within, until_merged};
+use mesh_tests::places::{eventually, until_merged};
 use mesh_tests::{Cluster, PATIENCE, Peer};
 use serde_json::{Value, json};
 
@@ -183,11 +183,11 @@ fn a_merge_of_two_histories_closes_both_urls_and_keeps_everybody_but_the_removed
     bob.say("on the other");
 
     mesh.start(mesh.through_first("carol").leader(bob.address()).with("--web", 0)).ready();
-    mesh.agree_within(3 * PATIENCE);
+    mesh.agree();
     until_merged(&mesh, 2);
     for peer in mesh.live() {
         let has_heard = || is_refused(&urls[1], peer) && !is_refused(&ben, peer) && !is_refused(&cy, peer);
-        eventually_within(3 * PATIENCE, "it has the changes of both sides", has_heard);
+        eventually("it has the changes of both sides", has_heard);
         urls.iter().for_each(|url| assert_shut_out(&url.at(peer), "closed"));
         assert_shut_out(&ana.at(peer), "no_token");
         assert_signed_in(&[&ben, &cy], peer);

@@ -8,8 +8,8 @@ use std::path::Path;
 use std::process::Command;
 
 use mesh_tests::http::{Hook, Visitor, attempt, exchange};
-use mesh_tests::places::{eventually, eventually_within, until_voters};
-use mesh_tests::{Cluster, Event, PATIENCE, Peer, Process, ports, program};
+use mesh_tests::places::{eventually, until_voters};
+use mesh_tests::{Cluster, Event, Peer, Process, ports, program};
 use serde_json::{Value, json};
 
 use crate::crew::account;
@@ -96,7 +96,7 @@ fn the_example_pages_the_people_that_its_route_mentions_once_and_tells_them_of_t
             people.sort();
             people
         };
-        eventually_within(3 * PATIENCE, line, || people().len() >= 2);
+        eventually(line, || people().len() >= 2);
         assert_eq!(people(), ["ana", "ben"], "{line}");
     };
     report(port, &json!([lag]));
@@ -160,7 +160,7 @@ fn summary(disk: u32) -> String {
 fn until_heard(mesh: &Cluster, disks: Range<u32>) {
     for peer in mesh.live() {
         for (hook, _) in HOOKS {
-            eventually_within(3 * PATIENCE, &format!("{} has {disks:?} from {hook}", peer.name()), || {
+            eventually(&format!("{} has {disks:?} from {hook}", peer.name()), || {
                 let heard = alerts(peer, hook).concat();
                 disks.clone().all(|disk| heard.contains(&summary(disk)))
             });

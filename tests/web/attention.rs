@@ -8,8 +8,8 @@ use std::env;
 
 use mesh_tests::browser::Browser;
 use mesh_tests::http::{Hook, Visitor};
-use mesh_tests::places::{eventually, eventually_within, place_of, until_nobody_misses, until_voters};
-use mesh_tests::{Cluster, Launch, PATIENCE, Peer};
+use mesh_tests::places::{eventually, place_of, until_nobody_misses, until_voters};
+use mesh_tests::{Cluster, Launch, Peer};
 use serde_json::{Value, json};
 
 use crate::browsing::{DESK, join, open};
@@ -87,7 +87,7 @@ fn a_page_that_moves_to_where_it_may_not_notify_says_that_alerts_are_off() {
     let Some(dora) = Background::join(alice, Some(origin(alice))) else { return };
     alice.kill();
     mesh.peer("bob").say("@dora are you there?");
-    eventually_within(2 * PATIENCE, "the title warns", || dora.title() == "(1) @ Notifications off · Folkmoot");
+    eventually("the title warns", || dora.title() == "(1) @ Notifications off · Folkmoot");
     assert_eq!(dora.notifications(), [WARNING]);
     dora.browser.switch_to(&dora.tab);
     dora.browser.shows("Notifications are off");
@@ -243,7 +243,7 @@ impl Background {
     fn until_called(&self, mentions: &[String]) {
         let calls = || self.notifications().into_iter().filter(|text| text != WARNING).collect::<Vec<_>>();
         let title = format!("({}) @ Folkmoot", mentions.len());
-        eventually_within(3 * PATIENCE, &format!("{mentions:?} are notified"), || calls().len() >= mentions.len());
+        eventually(&format!("{mentions:?} are notified"), || calls().len() >= mentions.len());
         eventually(&format!("the title is {title}"), || self.title() == title);
         assert_eq!(calls(), mentions);
     }

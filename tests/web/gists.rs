@@ -2,9 +2,9 @@
 
 #![cfg(test)]
 
+use mesh_tests::Peer;
 use mesh_tests::http::{Hook, Visitor};
-use mesh_tests::places::{eventually, eventually_within, place_of};
-use mesh_tests::{PATIENCE, Peer};
+use mesh_tests::places::{eventually, place_of};
 use serde_json::{Value, json};
 
 use crate::browsing::{DESK, PHONE, open};
@@ -22,7 +22,7 @@ fn a_page_has_the_meaning_of_an_alert_and_says_if_it_is_a_recovery() {
     let hook = Hook::create(alice, "prom");
     for (count, status, mark) in [(1, "firing", "[FIRING]"), (2, "resolved", "[RESOLVED]")] {
         assert_eq!(post(alice, &hook, "mention=ana", &[alert(status, "critical", "orders")]), "ok");
-        eventually_within(3 * PATIENCE, "ana is paged", || pages(&mesh).len() == count);
+        eventually("ana is paged", || pages(&mesh).len() == count);
         let call = &pages(&mesh)[count - 1]["call"];
         assert_eq!(call["brief"], format!("{mark} critical VolumeFull (instance=db1): It is almost full."));
         assert_eq!(call["summary"], format!("{mark} VolumeFull (severity=critical, instance=db1): It is almost full."));

@@ -3,8 +3,8 @@
 #![cfg(test)]
 
 use mesh_tests::browser::Browser;
-use mesh_tests::places::{eventually_within, history, place_of, until_merged, until_voters};
-use mesh_tests::{Cluster, PATIENCE, ports};
+use mesh_tests::places::{eventually, history, place_of, until_merged, until_voters};
+use mesh_tests::{Cluster, ports};
 use serde_json::{Value, json};
 
 use crate::alertmanager::{PROGRAM, fire, start};
@@ -59,7 +59,7 @@ fn three_browsers_agree_on_rooms_alerts_reactions_and_edits_through_a_killed_lea
 
     let bridge = mesh.launch("dave").leader(mesh.peer("bob").address()).leader(mesh.peer("zoe").address());
     mesh.start(bridge).ready();
-    mesh.agree_within(3 * PATIENCE);
+    mesh.agree();
     fire(port, 4..5);
     let entries = merged_history(&mesh);
     // Only the alerts in Slack's format call everyone.
@@ -82,7 +82,7 @@ fn three_browsers_agree_on_rooms_alerts_reactions_and_edits_through_a_killed_lea
 /// Waits until all have five messages, two reactions and ten alerts in one order, and returns them.
 fn merged_history(mesh: &Cluster) -> Vec<Value> {
     let bob = mesh.peer("bob");
-    eventually_within(3 * PATIENCE, "everything has arrived", || history(bob).len() >= 17);
+    eventually("everything has arrived", || history(bob).len() >= 17);
     // The members' own output is cut too short to explain a failure.
     history(bob).iter().for_each(|entry| eprintln!("entry {} {}", entry["id"], entry["text"]));
     until_merged(mesh, 17);

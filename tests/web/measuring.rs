@@ -8,15 +8,12 @@ use std::time::{Duration, Instant};
 
 use mesh_tests::http::{Visitor, exchange};
 use mesh_tests::places::eventually;
-use mesh_tests::{Cluster, Process, ports, program};
+use mesh_tests::{Cluster, PATIENCE, Process, ports, program};
 use serde_json::Value;
 
 use crate::has;
 
 const POLL: Duration = Duration::from_millis(100);
-
-/// The time until each query has a value: several scrapes.
-const SCRAPED: Duration = Duration::from_secs(30);
 
 /// The names on which dashboards and alerts of others depend.
 const METRICS: [&str; 41] = [
@@ -140,7 +137,7 @@ fn every_panel_of_the_dashboard_shows_something() {
     assert!(silent.len() > 10, "{silent:?}");
     let began = Instant::now();
     while !silent.is_empty() {
-        assert!(began.elapsed() < SCRAPED, "no values within {SCRAPED:?}: {silent:#?}");
+        assert!(began.elapsed() < PATIENCE, "no values within {PATIENCE:?}: {silent:#?}");
         thread::sleep(POLL);
         silent.retain(|query| !has_value(port, query));
     }

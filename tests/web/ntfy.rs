@@ -9,8 +9,8 @@ use std::process::Command;
 use std::{env, fs, thread};
 
 use mesh_tests::http::{Hook, attempt, exchange};
-use mesh_tests::places::{eventually, eventually_within};
-use mesh_tests::{Cluster, Outcome, PATIENCE, Process, ports, program};
+use mesh_tests::places::eventually;
+use mesh_tests::{Cluster, Outcome, Process, ports, program};
 use serde_json::{Value, json};
 
 use crate::crew::{account, durable_mesh_with};
@@ -52,7 +52,7 @@ fn a_page_that_ntfy_refuses_is_reported_and_sent_again() {
     account(alice, "ana");
     alice.say("@ana wake up");
     let has_failed = || alice.ask(json!({"do": "doctor"}))["findings"].to_string().contains("paging_failed");
-    eventually_within(3 * PATIENCE, "doctor reports the failure", has_failed);
+    eventually("doctor reports the failure", has_failed);
     alice.process().complaint("about the status", |line| line.contains("command said") && line.contains("error: 429"));
 
     fs::write(mesh.path("topics"), format!("ana {}\n", lenient.url("hunter2"))).unwrap();
@@ -201,7 +201,7 @@ impl Ntfy {
 
     /// Waits until a topic has so many messages, and returns their texts, sorted.
     pub(crate) fn until_pushed(&self, topic: &str, count: usize) -> Vec<String> {
-        eventually_within(3 * PATIENCE, "the pages arrive", || self.pushed(topic).len() >= count);
+        eventually("the pages arrive", || self.pushed(topic).len() >= count);
         let mut texts = Vec::new();
         for pushed in self.pushed(topic) {
             assert!(pushed["priority"] == 4 && pushed["attachment"].is_null(), "{pushed}");

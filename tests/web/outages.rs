@@ -1,8 +1,8 @@
 //! What the page says and shows during and after a time without its member.
 
+use mesh_tests::Cluster;
 use mesh_tests::browser::Browser;
-use mesh_tests::places::{eventually_within, place_of};
-use mesh_tests::{Cluster, PATIENCE};
+use mesh_tests::places::{eventually, place_of};
 use serde_json::json;
 
 use crate::browsing::{PHONE, exit, join};
@@ -89,7 +89,7 @@ fn the_page_says_that_keep_has_deleted_what_it_missed() {
     browser.until("Object.keys(localStorage).some(key => key.startsWith('reading:'))");
     disconnect(&browser);
     let missed = place_of(alice, &alice.say("@dora look"));
-    eventually_within(3 * PATIENCE, "the log is cut", || {
+    eventually("the log is cut", || {
         alice.say("filler");
         alice.ask(json!({"do": "history", "from": 1}))["first"].as_u64() > Some(missed)
     });

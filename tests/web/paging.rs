@@ -44,7 +44,7 @@ fn each_of_100_alerts_is_paged_although_the_first_pager_is_killed_and_the_second
     fs::write(mesh.path(&format!("{}.hangs", killed.name())), "").unwrap();
     fs::write(mesh.path(&format!("{}.fails", failing.name())), "").unwrap();
     let alerts = post_alerts(&mesh);
-    eventually_within(3 * PATIENCE, "the first pager is under way", || pages(&mesh).len() >= 30);
+    eventually("the first pager is under way", || pages(&mesh).len() >= 30);
     killed.kill();
 
     until_paged(&mesh, &alerts);
@@ -90,7 +90,7 @@ fn only_unread_calls_are_paged_and_a_private_one_without_its_text() {
     // Each person's pages keep their order, so these two are the last.
     bob.say("@all everyone");
     let last = || pages(&mesh).iter().filter(|page| page["call"]["text"] == "@all everyone").count();
-    eventually_within(3 * PATIENCE, "both are paged", || last() >= 2 && pages(&mesh).len() >= 5);
+    eventually("both are paged", || last() >= 2 && pages(&mesh).len() >= 5);
 
     let pages = pages(&mesh);
     let describe = |page: &Value| format!("{} {}", page["person"], page["call"]["text"]).replace('"', "");
@@ -130,7 +130,7 @@ pub(crate) fn pages(mesh: &Cluster) -> Vec<Value> {
 }
 
 pub(crate) fn until_paged(mesh: &Cluster, texts: &[String]) {
-    eventually_within(6 * PATIENCE, "each call is paged", || {
+    eventually_within(2 * PATIENCE, "each call is paged", || {
         let pages = pages(mesh);
         let paged: BTreeSet<_> = pages.iter().filter_map(|page| page["call"]["text"].as_str()).collect();
         texts.iter().all(|text| paged.contains(text.as_str()))

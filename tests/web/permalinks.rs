@@ -34,7 +34,7 @@ fn the_link_of_a_page_shows_a_signed_in_phone_the_alert_and_its_button() {
     for number in 0..150 {
         say_in(alice, "db", &format!("line {number}"));
     }
-    eventually_within(3 * PATIENCE, "ana is paged", || !pages(&mesh).is_empty());
+    eventually("ana is paged", || !pages(&mesh).is_empty());
     let call = pages(&mesh).remove(0)["call"].take();
     let url = call["url"].as_str().unwrap();
     assert_eq!(url, link_to_alert(alice, call["id"].as_str().unwrap()));
@@ -59,7 +59,7 @@ fn the_link_of_a_bundle_leads_to_its_most_urgent_alert() {
     }
     let critical = alice.wait("the critical alert", |event| event["from"] == "critical[hook]").text("id");
     let has_critical = |page: &Value| page["call"]["brief"].to_string().contains("critical");
-    eventually_within(9 * PATIENCE, "ana is paged", || pages(&mesh).iter().any(has_critical));
+    eventually_within(2 * PATIENCE, "ana is paged", || pages(&mesh).iter().any(has_critical));
     let call = pages(&mesh).into_iter().find(has_critical).unwrap()["call"].take();
     assert_eq!(call["url"], link_to_alert(alice, &critical), "{call}");
 }

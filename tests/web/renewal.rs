@@ -5,8 +5,8 @@
 use std::fs;
 
 use mesh_tests::http::{Hook, Visitor};
-use mesh_tests::places::{eventually, eventually_within, place_of};
-use mesh_tests::{Cluster, Outcome, PATIENCE, Peer, program};
+use mesh_tests::places::{eventually, place_of};
+use mesh_tests::{Cluster, Outcome, Peer, program};
 use serde_json::{Value, json};
 
 use crate::accounts::is_refused;
@@ -55,7 +55,7 @@ fn a_lapsed_account_is_paged_without_the_text_and_a_confirmation_revives_only_th
     assert_eq!(link_state(&ana), Some("lapsed".into()));
     assert_eq!(Hook::create(alice, "prom").post(alice, "@ana the password is hunter2").status, 200);
     let page = || pages(&mesh).into_iter().find(|page| page["person"] == "ana");
-    eventually_within(3 * PATIENCE, "she is paged", || page().is_some());
+    eventually("she is paged", || page().is_some());
     let page = page().unwrap().to_string();
     assert!(page.contains("link has ended") && !page.contains("hunter2"), "{page}");
 

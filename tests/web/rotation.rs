@@ -7,8 +7,8 @@ use std::path::Path;
 
 use mesh_tests::browser::Browser;
 use mesh_tests::http::{Hook, Visitor};
-use mesh_tests::places::{eventually, eventually_within, until_voters};
-use mesh_tests::{Cluster, Launch, Outcome, PATIENCE, program};
+use mesh_tests::places::{eventually, until_voters};
+use mesh_tests::{Cluster, Launch, Outcome, program};
 use serde_json::json;
 
 use crate::accounts::is_refused;
@@ -105,7 +105,7 @@ fn secret(verb: &str, file: &Path, id: Option<&str>) -> String {
 
 fn until_accepted(mesh: &Cluster, ids: &[&str]) {
     for peer in mesh.live() {
-        eventually_within(2 * PATIENCE, "it has read the secrets", || {
+        eventually("it has read the secrets", || {
             let status = peer.ask(json!({"do": "status"}));
             status["secrets"].as_array().unwrap().iter().map(|secret| &secret["id"]).eq(ids)
         });

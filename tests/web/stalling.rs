@@ -4,17 +4,13 @@ use std::fs;
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::net::TcpStream;
 use std::os::unix::net::UnixStream;
-use std::time::Duration;
 
 use mesh_tests::http::exchange;
-use mesh_tests::places::{eventually, eventually_within};
+use mesh_tests::places::eventually;
 use mesh_tests::{Cluster, Home, PATIENCE, Process, ports};
 use serde_json::{Value, json};
 
 use crate::browsing::{DESK, PHONE, join, open};
-
-/// The time without work after which a member reports a stall, with room for a slow machine.
-const STALL: Duration = Duration::from_secs(15).saturating_add(PATIENCE);
 
 /// Returns the value of the first sample that has this name after `folkmoot_`, and this text in its labels.
 fn sample(metrics: &str, name: &str, label: &str) -> Option<f64> {
@@ -37,7 +33,7 @@ fn a_barred_host_is_ready_but_does_not_lead_and_its_job_is_reported_as_stalled()
     let states = || ["barred", "eligible"].map(|state| value("work_member_state", state));
     let answers = || ["/health", "/ready", "/leader"].map(|path| get(path).status);
 
-    eventually_within(STALL, "the job has stalled", || value("work_stalled", "") == Some(1.0));
+    eventually("the job has stalled", || value("work_stalled", "") == Some(1.0));
     assert_eq!(flags(), [1.0, 1.0, 0.0, 0.0, 1.0].map(Some));
     assert_eq!((states(), answers()), ([Some(1.0), Some(0.0)], [200, 200, 503]));
     assert!(value("work_down_seconds", "") >= Some(15.0));
@@ -82,13 +78,13 @@ fn the_page_shows_where_the_work_runs_and_why_it_has_stalled() {
     desk.shows("alice is resting\n3 restarts · its work failed (<img src=x>)");
     // The attempt after the first rest fails too, and the second rest outlasts the time until a stall.
     writeln!(&program, "{failure}\n{}", json!({"do": "lead"})).unwrap();
-    eventually_within(STALL, "the work has stalled", || alice.ask(json!({"do": "status"}))["work"]["stalled"] == true);
+    eventually("the work has stalled", || alice.ask(json!({"do": "status"}))["work"]["stalled"] == true);
     for browser in [&desk, &phone] {
         browser.shows("The work has stalled: alice is resting: its work failed (<img src=x>)");
         assert_eq!(browser.run("return document.querySelectorAll('img').length"), 0);
     }
 
-    eventually_within(STALL, "the work runs", || alice.ask(json!({"do": "status"}))["work"]["at"] == "alice");
+    eventually("the work runs", || alice.ask(json!({"do": "status"}))["work"]["at"] == "alice");
     desk.shows("The work runs on alice since");
     phone.until("document.querySelector('#trouble').hidden");
 }

@@ -161,7 +161,7 @@ fn cause_faults(mesh: &mut Cluster, page: &mut Page, links: [SlowLink; 3]) {
         mesh.agree();
         until_nobody_misses(mesh);
         let is_line = |event: &Event| event.is("message") || event.is("private");
-        mesh.peer("ben").wait_after(events_so_far, 3 * PATIENCE, "a line from the next page", is_line);
+        mesh.peer("ben").wait_after(events_so_far, PATIENCE, "a line from the next page", is_line);
     }
 }
 

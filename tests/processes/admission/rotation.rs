@@ -27,7 +27,7 @@ impl Talk {
     fn until(&mut self, what: &str, mut is_so: impl FnMut(&Cluster) -> bool) {
         let began = Instant::now();
         while !is_so(&self.mesh) {
-            assert!(began.elapsed() < PATIENCE * 2, "not so after {:?}: {what}", began.elapsed());
+            assert!(began.elapsed() < PATIENCE, "not so after {:?}: {what}", began.elapsed());
             for peer in self.mesh.live() {
                 let line = format!("{} {}", peer.name(), self.lines.len());
                 peer.say(&line);

@@ -5,8 +5,8 @@ use std::net::TcpStream;
 use std::thread;
 use std::time::Duration;
 
-use mesh_tests::places::{eventually, eventually_within};
-use mesh_tests::{Cluster, PATIENCE, Peer};
+use mesh_tests::places::eventually;
+use mesh_tests::{Cluster, Peer};
 use overlay::{LEVEL_4_VERSION, PROTOCOL_VERSION};
 use serde_json::json;
 
@@ -31,7 +31,7 @@ fn a_dialler_that_does_not_come_back_may_be_an_old_release() {
 
     be_turned_away(alice);
     let has_warned = || alice.process().stderr().concat().contains("it may run version 0.1.6 or older");
-    eventually_within(2 * PATIENCE, "alice warns", has_warned);
+    eventually("alice warns", has_warned);
 }
 
 /// Dials as every release does at first, and waits for the refusal.

@@ -25,7 +25,7 @@ fn a_host_that_returns_by_snapshot_keeps_its_older_messages() {
     trim_voter(&mut mesh);
 
     let old = mesh.start(host(&mesh, "old"));
-    old.wait_within(3 * PATIENCE, "a snapshot", |event| event.is("missed"));
+    old.wait("a snapshot", |event| event.is("missed"));
     assert!(old.ask(json!({"do": "retract", "message": mistake})).is("reply"));
     let export = mesh.run("old", &["export"]);
     assert!(export.stdout.concat().contains(FIRST) && !export.stdout.concat().contains("a mistake"), "{export:?}");
@@ -61,13 +61,13 @@ fn a_newcomer_fetches_the_older_messages_once_their_host_is_back_but_no_retracte
     trim_voter(&mut mesh);
 
     let new = mesh.start(host(&mesh, "new"));
-    new.wait_within(3 * PATIENCE, "a snapshot", |event| event.is("missed"));
+    new.wait("a snapshot", |event| event.is("missed"));
     assert!(!mesh.output("new", &["search", "postmortem"]).contains(FIRST));
     let shown_before = mesh.peer("new").times_heard(FIRST);
     mesh.start(host(&mesh, "old")).ready();
 
     let new = mesh.peer("new");
-    eventually_within(3 * PATIENCE, "the export has them", || mesh.output("new", &["export"]).contains(FIRST));
+    eventually("the export has them", || mesh.output("new", &["export"]).contains(FIRST));
     let fetched = history(new);
     assert_eq!(fetched[..2], history(mesh.peer("old"))[..2]);
     assert_eq!((&fetched[0]["id"], &fetched[1]["reply_to"]), (&json!(first), &json!(first)));
@@ -114,14 +114,14 @@ fn a_host_that_is_killed_again_and_again_finishes_its_backfill() {
             link.widen();
         }
         let fetched = count_fetched(mesh.peer("new"));
-        eventually_within(3 * PATIENCE, "it advances", || {
+        eventually("it advances", || {
             let now = count_fetched(mesh.peer("new"));
             now > fetched || now == BACKLOG
         });
         mesh.peer("new").kill();
         mesh.start(behind_link(&mesh, "new")).ready();
     }
-    eventually_within(3 * PATIENCE, "it has everything", || mesh.output("new", &["export"]).contains(FIRST));
+    eventually("it has everything", || mesh.output("new", &["export"]).contains(FIRST));
     assert_eq!(count_fetched(mesh.peer("new")), BACKLOG);
     eventually("its store passes the audit", || {
         let diagnosis = mesh.run("new", &["doctor", "--json"]).stdout.concat();
@@ -135,7 +135,7 @@ fn a_host_that_is_killed_again_and_again_finishes_its_backfill() {
 fn a_host_with_a_limit_in_bytes_fetches_the_newest_messages_that_fit() {
     let (mesh, link) = slow_backfill(&["--keep=2MiB"]);
     link.widen();
-    eventually_within(3 * PATIENCE, "it has finished", || status(&mesh, "new")["backfill"].is_null());
+    eventually("it has finished", || status(&mesh, "new")["backfill"].is_null());
     let export = mesh.output("new", &["export"]);
     assert!(export.contains(&format!("filler {} ", BACKLOG - 1)) && !export.contains("filler 0 "));
     assert!((30..BACKLOG / 2).contains(&count_fetched(mesh.peer("new"))));
@@ -149,20 +149,20 @@ fn a_member_without_a_disk_fills_a_gap_from_its_memory() {
     mesh.start(mesh.diskless("laptop")).ready();
     let [voter, laptop] = ["voter", "laptop"].map(|name| mesh.peer(name));
     let first = place_of(laptop, &laptop.say(FIRST));
-    eventually_within(6 * PATIENCE, "the voter has cut its log", || {
+    eventually_within(2 * PATIENCE, "the voter has cut its log", || {
         place_of(laptop, &voter.say(&"filler ".repeat(2_000)));
         complete_from(voter) > Some(first)
     });
     laptop.stop();
-    eventually_within(3 * PATIENCE, "the laptop is away", || voter.view().members.len() == 1);
+    eventually("the laptop is away", || voter.view().members.len() == 1);
 
     let launch = mesh.launch("new").leader(voter.address()).with("--voters", 1);
     let new = mesh.start(launch.with("--data-dir", mesh.path("new").display()));
-    new.wait_within(3 * PATIENCE, "a snapshot", |event| event.is("missed"));
+    new.wait("a snapshot", |event| event.is("missed"));
     let new = mesh.peer("new");
     assert!(complete_from(new) > Some(first));
     mesh.peer("laptop").resume();
-    eventually_within(3 * PATIENCE, "the gap is filled", || {
+    eventually("the gap is filled", || {
         let page = new.ask(json!({"do": "history", "from": 1, "limit": 1}));
         page["entries"][0]["text"] == FIRST && page["first"].is_null()
     });
@@ -183,12 +183,12 @@ fn slow_backfill(options: &[&str]) -> (Cluster, ThinLink) {
     old.leave();
     trim_voter(&mut mesh);
     let old = mesh.start(link.place(host(&mesh, "old")));
-    old.wait_within(3 * PATIENCE, "a snapshot", |event| event.is("missed"));
+    old.wait("a snapshot", |event| event.is("missed"));
 
     link.narrow();
     let launch = options.iter().fold(behind_link(&mesh, "new"), |launch, option| launch.switch(option));
-    mesh.start(launch).wait_within(3 * PATIENCE, "a snapshot", |event| event.is("missed"));
-    eventually_within(3 * PATIENCE, "the first page has come", || count_fetched(mesh.peer("new")) > 0);
+    mesh.start(launch).wait("a snapshot", |event| event.is("missed"));
+    eventually("the first page has come", || count_fetched(mesh.peer("new")) > 0);
     (mesh, link)
 }
 
@@ -223,7 +223,7 @@ fn trim_voter(mesh: &mut Cluster) {
     mesh.peer("voter").leave();
     let voter = mesh.start(host(mesh, "voter").with("--keep", "1s"));
     voter.ready();
-    eventually_within(3 * PATIENCE, "the voter has cut its log", || {
+    eventually("the voter has cut its log", || {
         place_of(voter, &voter.say("tick"));
         complete_from(voter) > Some(unseen)
     });

@@ -4,8 +4,8 @@ use std::fs;
 use std::path::Path;
 
 use mesh_tests::http::Hook;
-use mesh_tests::places::{eventually, eventually_within, place_of};
-use mesh_tests::{Cluster, Launch, PATIENCE, Process, program};
+use mesh_tests::places::{eventually, place_of};
+use mesh_tests::{Cluster, Launch, Process, program};
 use rustix::process::Signal;
 use serde_json::{Value, json};
 
@@ -177,7 +177,7 @@ fn a_restart_repeats_no_page_for_a_call_that_keep_has_deleted() {
     let (alice, bob) = (mesh.peer("alice"), mesh.peer("bob"));
     let call = place_of(bob, &alice.say("@bob old"));
     alice.say("filler");
-    eventually_within(3 * PATIENCE, "bob has deleted the call", || {
+    eventually("bob has deleted the call", || {
         bob.ask(json!({"do": "history", "from": 1}))["first"].as_u64() > Some(call)
     });
     assert_restart_pages_nothing(mesh);

@@ -1,7 +1,7 @@
 //! Reading the history at a member that has the latest messages, and is still fetching the earlier ones.
 
 use mesh_tests::places::{eventually, place_of};
-use mesh_tests::{Cluster, Outcome, PATIENCE, Peer, Process, ThinLink};
+use mesh_tests::{Cluster, Outcome, Peer, Process, ThinLink};
 use serde_json::{Value, json};
 
 use crate::fronts::screen::Screen;
@@ -67,7 +67,7 @@ fn an_export_waits_for_the_missing_messages() {
 
     // The whole backlog must cross the link and then be printed, which takes seconds even on a quiet machine.
     for export in [&whole, &recent] {
-        assert_eq!(export.exit_code_within(3 * PATIENCE), 0, "{:?}", export.stderr());
+        assert_eq!(export.exit_code(), 0, "{:?}", export.stderr());
     }
     assert_eq!((whole.stdout().len(), whole.stderr()), (ThinLink::BACKLOG + 1, Vec::new()));
     assert!(recent.stdout().concat().contains(NEEDLE) && recent.stderr().is_empty(), "{:?}", recent.stderr());

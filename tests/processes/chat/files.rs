@@ -4,8 +4,8 @@ use std::fs;
 use std::path::PathBuf;
 use std::process::Command;
 
-use mesh_tests::places::{eventually, eventually_within, place_of, until_voters};
-use mesh_tests::{Cluster, PATIENCE};
+use mesh_tests::Cluster;
+use mesh_tests::places::{eventually, place_of, until_voters};
 use rand::rngs::StdRng;
 use rand::{Rng as _, SeedableRng as _};
 use serde_json::json;
@@ -128,7 +128,7 @@ fn a_lost_copy_is_replaced_and_a_retraction_deletes_them_all() {
     let id = mesh.output("alice", &["send", "dump"]);
     mesh.join("dave");
     mesh.peer("carol").tell(json!({"do": "leave"}));
-    eventually_within(3 * PATIENCE, "dave has a copy", || copy_at(&mesh, "dave", &id).exists());
+    eventually("dave has a copy", || copy_at(&mesh, "dave", &id).exists());
     let message = mesh.peer("alice").hears("file: dump (1000 B)").text("id");
     mesh.output("alice", &["retract", &message]);
     mesh.join("carol");

@@ -5,7 +5,7 @@
 use std::fs;
 
 use mesh_tests::http::Visitor;
-use mesh_tests::places::{eventually_within, place_of, until_voters};
+use mesh_tests::places::{eventually, eventually_within, place_of, until_voters};
 use mesh_tests::{Cluster, Launch, PATIENCE, Peer, ports};
 use serde_json::json;
 
@@ -41,7 +41,7 @@ fn the_kept_messages_and_files_survive_the_replacement_of_every_host() {
         fs::remove_dir_all(mesh.path(name)).unwrap();
         mesh.start(launch.with("--keep", "1h").with("--file-quota", "50MiB")).ready();
         // A rollout may wait for either check.
-        eventually_within(6 * PATIENCE, "the new host is healthy", || {
+        eventually_within(2 * PATIENCE, "the new host is healthy", || {
             Visitor::owner(mesh.peer(name)).get("/ready").status == 200 || mesh.run(name, &["doctor"]).code == 0
         });
         assert!(mesh.path(name).join("files").join(file_of(&sent)).exists(), "{name} is healthy without the file");
@@ -68,7 +68,7 @@ fn the_first_cut_after_a_restore_takes_only_the_oldest_part() {
     let restored = mesh.home().run("restore backup.db --data-dir bob");
     assert!(restored.stdout.concat().contains("history   complete from #"), "{restored:?}");
     mesh.start(bob).ready();
-    eventually_within(PATIENCE, "bob takes over", || mesh.run("bob", &["takeover", "alice"]).code == 0);
+    eventually("bob takes over", || mesh.run("bob", &["takeover", "alice"]).code == 0);
     write_until_trimmed(&mesh);
     assert!(mesh.output("bob", &["export"]).contains("runbook"));
 }
@@ -86,7 +86,7 @@ fn the_first_cut_of_a_log_without_snapshots_spares_the_latest_messages() {
     alice.kill();
     let alice = mesh.start(launch.with("--keep", "1MiB"));
     alice.ready();
-    eventually_within(6 * PATIENCE, "the log is cut", || {
+    eventually_within(2 * PATIENCE, "the log is cut", || {
         place_of(alice, &alice.say(&"filler ".repeat(300)));
         first_index(alice) > Some(1)
     });
@@ -104,7 +104,7 @@ fn a_new_host_becomes_ready_without_a_file_that_it_has_no_room_for() {
     let small = upload(&Visitor::owner(alice), "name=small", "x");
     let launch = host_launch(&mesh, "bob").leader(mesh.peer("alice").address()).with("--file-quota", "100KiB");
     let bob = Visitor::owner(mesh.start(launch));
-    eventually_within(6 * PATIENCE, "bob is ready", || bob.get("/ready").status == 200);
+    eventually_within(2 * PATIENCE, "bob is ready", || bob.get("/ready").status == 200);
     assert!(mesh.path("bob").join("files").join(file_of(&small)).exists());
 }
 
@@ -120,7 +120,7 @@ fn a_new_host_is_not_excused_from_a_file_by_copies_in_memory() {
     let sent = upload(&Visitor::owner(mesh.peer("alice")), "name=runbook", "steps");
     assert_eq!(sent["copies"], 3);
     let dave = Visitor::owner(mesh.start(host_launch(&mesh, "dave").leader(&address)));
-    eventually_within(6 * PATIENCE, "dave is ready", || dave.get("/ready").status == 200);
+    eventually_within(2 * PATIENCE, "dave is ready", || dave.get("/ready").status == 200);
     assert!(mesh.path("dave").join("files").join(file_of(&sent)).exists());
 }
 
@@ -134,7 +134,7 @@ fn a_spare_that_was_ready_waits_for_the_files_of_a_retired_host() {
     mesh.all_linked();
     let sent = upload(&Visitor::owner(mesh.peer("alice")), "name=runbook", "steps");
     let dave = Visitor::owner(mesh.start(host_launch(&mesh, "dave").with("--voters", 1)));
-    let until_ready = || eventually_within(6 * PATIENCE, "dave is ready", || dave.get("/ready").status == 200);
+    let until_ready = || eventually_within(2 * PATIENCE, "dave is ready", || dave.get("/ready").status == 200);
     until_ready();
     mesh.peer("bob").kill();
     until_ready();
@@ -145,7 +145,7 @@ fn a_spare_that_was_ready_waits_for_the_files_of_a_retired_host() {
 fn write_until_trimmed(mesh: &Cluster) {
     let peers = mesh.live();
     let before: Vec<_> = peers.iter().map(|peer| first_index(peer)).collect();
-    eventually_within(6 * PATIENCE, "all have cut their logs", || {
+    eventually_within(2 * PATIENCE, "all have cut their logs", || {
         place_of(peers[0], &peers[0].say(&"filler ".repeat(1_000)));
         peers.iter().zip(&before).all(|(peer, before)| first_index(peer) > *before)
     });

@@ -4,8 +4,8 @@
 
 use mesh_tests::client::Client;
 use mesh_tests::http::Visitor;
-use mesh_tests::places::{eventually, eventually_within, place_of, until_voters};
-use mesh_tests::{Cluster, Launch, PATIENCE, ports, unique_group};
+use mesh_tests::places::{eventually, place_of, until_voters};
+use mesh_tests::{Cluster, Launch, ports, unique_group};
 use serde_json::json;
 
 use super::hosting::{admit_guest, host_launch, start_host, start_hosts, until_files};
@@ -41,7 +41,7 @@ fn a_file_that_keep_has_deleted_frees_the_quota_of_its_guest_even_after_a_restar
     let dora = admit_guest(&mesh, "alice", "dora");
     let first = upload(&dora, "name=first", &kib("a", 24));
     let marker = mesh.path("alice").join("files").join(format!("{}.expired", file_of(&first)));
-    eventually_within(3 * PATIENCE, "the file is deleted", || {
+    eventually("the file is deleted", || {
         mesh.peer("alice").say("filler");
         marker.exists()
     });
@@ -133,7 +133,7 @@ fn a_file_expires_at_one_member_only_and_no_repair_brings_it_back_after_a_restar
     // Without the option, a copy that came back would stay.
     ["bob", "carol"].iter().for_each(|name| _ = mesh.join(name));
     let copy = mesh.path("carol").join("files").join(file_of(&sent));
-    eventually_within(3 * PATIENCE, "the repair reaches carol", || copy.exists());
+    eventually("the repair reaches carol", || copy.exists());
     assert_eq!(mesh.peer("bob").ask(json!({"do": "files"}))["used"], 0);
     until_files(&mesh, "alice", &[file_of(&sent)]);
 }
@@ -160,12 +160,12 @@ fn a_voter_that_returns_by_snapshot_keeps_its_older_messages_and_files_until_the
     mesh.output("carol", &["backup", "backup.db"]);
     carol.kill();
     let missed = place_of(alice, &alice.say("carol misses this"));
-    eventually_within(3 * PATIENCE, "the others have cut their logs", || {
+    eventually("the others have cut their logs", || {
         alice.say("filler");
         [alice, bob].iter().all(|peer| peer.ask(json!({"do": "history", "from": 1}))["first"].as_u64() > Some(missed))
     });
     let carol = mesh.start(launches[2].clone().with("--keep", "1h"));
-    carol.wait_within(3 * PATIENCE, "a snapshot", |event| event.is("missed"));
+    carol.wait("a snapshot", |event| event.is("missed"));
     assert!(mesh.output("carol", &["export"]).contains("notes"));
     assert_eq!(mesh.output("carol", &["fetch", file_of(&sent), "--output", "-"]), "notes");
     assert!(mesh.output("carol", &["backup", "later.db", "--files", "saved"]).contains("1 verified"));
@@ -173,7 +173,7 @@ fn a_voter_that_returns_by_snapshot_keeps_its_older_messages_and_files_until_the
     mesh.peer("carol").kill();
     mesh.start(launches[2].clone().with("--keep", "1s")).ready();
     let copy = mesh.path("carol").join("files").join(file_of(&sent));
-    eventually_within(3 * PATIENCE, "carol's copy is deleted", || !copy.exists());
+    eventually("carol's copy is deleted", || !copy.exists());
     eventually("her message is deleted", || !mesh.output("carol", &["export"]).contains("notes"));
 }
 
@@ -193,7 +193,7 @@ fn a_file_whose_only_copy_is_discarded_while_it_is_sent_is_not_announced() {
     std::fs::write(&file, "notes").unwrap();
     let mut mesh = Cluster::empty();
     for name in ["alice", "bob"] {
-        mesh.start(mesh.through_first(name).with("--timeout", 30_000)).ready();
+        mesh.start(mesh.through_first(name).with("--timeout", "10m")).ready();
     }
     mesh.say_to_all("bob", "here");
     let alice = mesh.peer("alice");

@@ -1,12 +1,9 @@
 //! A large mesh: 10 peers, or as many as `MESH_LARGE` says.
 
 use std::env;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use mesh_tests::Cluster;
-
-/// A generous limit, because so many processes of a debug build share two cores here. The benchmarks measure the speed.
-const LIMIT: Duration = Duration::from_secs(60);
 
 #[test]
 fn a_large_mesh_is_full_and_survives_its_leader() {
@@ -22,10 +19,10 @@ fn a_large_mesh_is_full_and_survives_its_leader() {
         mesh.start(launch);
     }
     for peer in mesh.peers() {
-        peer.wait_within(LIMIT, "ready", |event| event.is("ready"));
+        peer.wait("ready", |event| event.is("ready"));
     }
-    assert_eq!(mesh.agree_within(LIMIT).name, names[0]);
-    mesh.all_linked_within(LIMIT);
+    assert_eq!(mesh.agree().name, names[0]);
+    mesh.all_linked();
     eprintln!("{count} peers linked and agreed after {:?}", began.elapsed());
 
     let began = Instant::now();

@@ -2,9 +2,9 @@
 
 use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
-use mesh_tests::{Cluster, Peer};
+use mesh_tests::{Cluster, PATIENCE, Peer};
 use serde_json::json;
 
 #[test]
@@ -15,7 +15,7 @@ fn silent_connections_change_nothing_and_are_closed() {
     mesh.join("carol");
     mesh.agree();
     for mut stream in silent {
-        stream.set_read_timeout(Some(Duration::from_secs(8))).unwrap();
+        stream.set_read_timeout(Some(PATIENCE)).unwrap();
         let mut sink = Vec::new();
         let end = stream.read_to_end(&mut sink);
         let timed_out = end.as_ref().is_err_and(|error| error.kind() == std::io::ErrorKind::WouldBlock);

@@ -7,15 +7,12 @@ use std::{env, fs};
 
 use mesh_tests::fates::{one_history, taken_back, told_rightly};
 use mesh_tests::places::{place_of, until_voters};
-use mesh_tests::{Cluster, Launch, ports, unique_group};
+use mesh_tests::{Cluster, Launch, PATIENCE, ports, unique_group};
 use rustix::process::Signal;
 
 /// The time for which the sleeper sleeps. `MESH_LONG=1` makes it so long that the living forget the sleeper.
 const SLEEP: Duration = Duration::from_secs(1);
 const LONG_SLEEP: Duration = Duration::from_secs(70);
-
-/// The longest time from the sleeper's waking until all are one: an election, a hold, and the wait for a voter.
-const ONE_AGAIN: Duration = Duration::from_secs(30);
 
 /// These two end, and are started again while the third sleeps.
 const RESTARTED: [&str; 2] = ["alice", "bob"];
@@ -52,7 +49,7 @@ fn wakes_into_another_group(names: [&str; 3]) {
     let said = night.say_each("of the morning");
     night.wake();
     let later = night.say_each("of the day");
-    let history = one_history(&night.mesh, ONE_AGAIN);
+    let history = one_history(&night.mesh, PATIENCE);
     told_rightly(&night.mesh, &history);
     let stands = |id: &String| history.iter().any(|line| line.id == *id);
     assert!(said.iter().chain(&later).all(stands), "what the healthy group said stands");
@@ -74,7 +71,7 @@ fn wakes_into_its_own_group(names: [&str; 3]) {
     said.extend(night.say_each("of the morning"));
     night.wake();
     said.extend(night.say_each("of the day"));
-    let history = one_history(&night.mesh, ONE_AGAIN);
+    let history = one_history(&night.mesh, PATIENCE);
     told_rightly(&night.mesh, &history);
     let ids: Vec<_> = history.into_iter().map(|line| line.id).collect();
     assert_eq!(ids, said, "all is where it was said");
@@ -161,7 +158,7 @@ impl Night {
     fn wake(&self) {
         let woken = Instant::now();
         self.mesh.peer(SLEEPER).resume();
-        self.mesh.agree_within(ONE_AGAIN);
+        self.mesh.agree();
         eprintln!("all are one group {:?} after the sleeper woke", woken.elapsed());
     }
 }

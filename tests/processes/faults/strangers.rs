@@ -9,7 +9,7 @@ use std::{env, fs, panic};
 
 use mesh_tests::fates::{one_history, taken_back, told_rightly};
 use mesh_tests::places::{place_of, until_voters};
-use mesh_tests::{Cluster, Launch, Peer, unique_group};
+use mesh_tests::{Cluster, Launch, PATIENCE, Peer, unique_group};
 
 /// The default `--timeout`.
 const TIMEOUT: Duration = Duration::from_secs(1);
@@ -28,8 +28,6 @@ const NO_VOTER: Duration = Duration::from_secs(6);
 
 /// The times from a stranger's start to its early end, in milliseconds.
 const CUT_SHORT: [u64; 4] = [50, 200, 500, 1_200];
-
-const ONE_AGAIN: Duration = Duration::from_secs(30);
 
 const HEALTHY: [&str; 3] = ["alice", "bob", "carol"];
 
@@ -63,7 +61,7 @@ fn nobody_waits(what_happens: impl FnOnce(&mut Strangers) + Send) {
         waits[0],
         &waits[1..6]
     );
-    let history = one_history(&healthy, ONE_AGAIN);
+    let history = one_history(&healthy, PATIENCE);
     told_rightly(&healthy, &history);
     assert!(healthy.live().iter().all(|peer| taken_back(peer).is_empty()), "the history of the healthy stands");
     assert!(waits[0].0 < NO_VOTER, "a line waited for as long as a stranger hung: {:?}", waits[0]);

@@ -137,7 +137,7 @@ fn events_warns_of_a_stopped_member_and_goes_on_afterwards() {
     };
     eventually("it follows", || shows("before"));
     mesh.peer("alice").stop();
-    eventually_within(6 * PATIENCE, "it warns", || events.stderr().iter().any(|line| line.contains("does not answer")));
+    eventually_within(2 * PATIENCE, "it warns", || events.stderr().iter().any(|line| line.contains("does not answer")));
     mesh.peer("alice").resume();
     eventually("it goes on", || shows("after"));
 }

@@ -42,7 +42,7 @@ impl Screen {
     /// Waits until the screen is as wanted, and returns its text.
     #[track_caller]
     pub(crate) fn until(&mut self, what: &str, mut is_so: impl FnMut(&str) -> bool) -> String {
-        let deadline = Instant::now() + 2 * PATIENCE;
+        let deadline = Instant::now() + PATIENCE;
         loop {
             let text = self.text();
             if is_so(&text) {

@@ -3,9 +3,9 @@
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use mesh_tests::places::eventually_within;
+use mesh_tests::places::eventually;
 use mesh_tests::script::{is_node, run, spawn_mesh, table};
-use mesh_tests::{PATIENCE, Process, ports};
+use mesh_tests::{Process, ports};
 use rustix::process::{Pid, Signal, kill_process};
 
 #[test]
@@ -80,7 +80,7 @@ fn it_kills_the_leader_again_and_again_if_asked() {
 fn it_kills_a_lone_peer_again_and_again_too() {
     let mesh = spawn_mesh(&["1", "--base-port", &ports::free_row(1).to_string(), "--kill-leader", "1"]);
     let count = |words: &str| mesh.stdout().iter().filter(|line| line.contains(words)).count();
-    eventually_within(3 * PATIENCE, "ada has been killed four times", || count("kill ada") >= 4);
+    eventually("ada has been killed four times", || count("kill ada") >= 4);
     assert!(count("ada leads") >= 3, "{:?}", mesh.stdout());
 }
 

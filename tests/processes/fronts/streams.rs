@@ -74,7 +74,7 @@ fn headless_without_json_says_nothing_on_stdout() {
 fn a_signal_ends_a_peer_that_is_still_looking_for_a_group() {
     let mut mesh = Cluster::empty();
     let launch = mesh.launch("bob").leader(format!("127.0.0.1:{}", mesh_tests::ports::free()));
-    let bob = mesh.start(launch.with("--join-timeout", 60));
+    let bob = mesh.start(launch.with("--join-timeout", "1h"));
     // It can be signalled only once it handles signals, and says nothing before it is ready: so it is asked until it
     // goes.
     let began = Instant::now();

@@ -5,8 +5,8 @@ mod rejoining;
 mod restraint;
 mod terminals;
 
-use mesh_tests::places::{eventually_within, say_confirmed, until_voters};
-use mesh_tests::{Cluster, Event, Launch, PATIENCE, Peer, ports};
+use mesh_tests::places::{eventually, say_confirmed, until_voters};
+use mesh_tests::{Cluster, Event, Launch, Peer, ports};
 use rustix::process::Signal;
 
 /// Each has its own port, and the first has no `--leader`.
@@ -67,7 +67,7 @@ impl Machine {
 
     /// Waits until all who run are one group, and confirm a new message. Nothing may have moved at the `witness`.
     fn must_be_whole(&self, witness: &str) {
-        eventually_within(PATIENCE * 2, "all who run are one group", || self.mesh.agreement().is_some());
+        eventually("all who run are one group", || self.mesh.agreement().is_some());
         say_confirmed(&self.mesh, witness, "whole");
         assert_eq!(self.mesh.peer(witness).count(|event| event.is("unconfirmed")), 0, "a message has moved");
     }

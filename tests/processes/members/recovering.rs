@@ -44,7 +44,7 @@ fn two_long_histories_merge_without_loss_and_old_proposals_are_not_replayed() {
     mesh.start(bridge).ready();
     let loser = || mesh.peers()[..2].iter().find(|peer| peer.count(|event| event.is("unconfirmed")) > 0);
     eventually("one history gives way", || loser().is_some());
-    let merged = loser().unwrap().wait_within(6 * PATIENCE, "the report", |event| event.is("merged"));
+    let merged = loser().unwrap().wait_within(2 * PATIENCE, "the report", |event| event.is("merged"));
     // Until it gives way, the loser may also confirm some of the winner's messages, which then move as well.
     let mut places = BTreeMap::<_, BTreeSet<_>>::new();
     for event in loser().unwrap().events().iter().filter(|event| event.is("confirmed")) {

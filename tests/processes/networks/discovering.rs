@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use mesh_tests::{Cluster, Launch, Network, PATIENCE, Peer, Process};
+use mesh_tests::{Cluster, Launch, Network, Peer, Process};
 
 /// A browser for services that is not our own: the package python3-zeroconf of Debian.
 const OTHER_BROWSER: &str = r#"
@@ -87,7 +87,7 @@ fn members_that_start_at_once_are_one_group_in_the_end() {
         mesh.start(searching(&network, &mesh, name));
     }
     mesh.peers().iter().for_each(|peer| drop(peer.ready()));
-    mesh.agree_within(PATIENCE * 2);
+    mesh.agree();
 }
 
 #[test]

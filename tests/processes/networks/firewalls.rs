@@ -1,6 +1,6 @@
 //! Firewalls that reset connections, refuse new ones, or drop large packets.
 
-use mesh_tests::{Cluster, Network, Outcome, PATIENCE, program};
+use mesh_tests::{Cluster, Network, Outcome, program};
 use serde_json::{Value, json};
 
 use super::site::{NAMES, Site};
@@ -21,7 +21,7 @@ fn resets_do_not_split_a_group_for_good() {
     rest.iter().for_each(|name| _ = mesh.agree_among(&[name]));
     // Bob confirms alone only after his redials have been refused.
     let line = mesh.peer("bob").say("alone");
-    mesh.peer("bob").wait_within(PATIENCE * 2, "confirmed", |event| event.is("confirmed") && event["id"] == *line);
+    mesh.peer("bob").wait("confirmed", |event| event.is("confirmed") && event["id"] == *line);
     rest.iter().for_each(|name| network.filter(name, &[]));
     mesh.peer("carol").hears("alone");
 }
@@ -51,7 +51,7 @@ fn tcp_gets_the_time_to_recover_from_an_mtu_black_hole() {
     network.filter("bob", &["meta length > 1400 drop"]);
     let (bob, text) = (mesh.peer("bob"), "x".repeat(3_000));
     mesh.peer("alice").say(&text);
-    bob.wait_within(PATIENCE * 4, "the long message", |event| event["text"] == *text);
+    bob.wait("the long message", |event| event["text"] == *text);
     bob.process().complaint("a warning", |line| line.contains("MTU black hole"));
 }
 

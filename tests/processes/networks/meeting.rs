@@ -1,11 +1,10 @@
 //! Two groups of one name that were founded apart, and whose networks are joined: the larger one's history stands.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use mesh_tests::fates::{one_history, taken_back, told_rightly};
 use mesh_tests::places::{eventually, place_of};
-use mesh_tests::{Cluster, Launch, Network, Peer};
+use mesh_tests::{Cluster, Launch, Network, PATIENCE, Peer};
 use serde_json::json;
 
 /// The group that was founded first, and the one that was founded later.
@@ -14,9 +13,6 @@ const NEWER: [&str; 4] = ["dave", "erin", "frank", "grace"];
 
 /// The number of lines that each member says before the two groups meet.
 const ROUNDS: usize = 3;
-
-/// The longest time until two groups are one. One leader steps down, and the other confirms its lines again.
-const ONE_AGAIN: Duration = Duration::from_secs(40);
 
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
@@ -92,11 +88,11 @@ impl Sides {
         let given_up = if self.quorum_of_the_older() { talk(&self.older()) } else { BTreeMap::new() };
         let kept = talk(&self.newer());
         self.network.mend();
-        self.mesh.agree_within(ONE_AGAIN);
+        self.mesh.agree();
         self.mesh.all_linked();
         let live = self.mesh.live();
         let after: Vec<_> = live.iter().map(|peer| peer.say(&format!("{} met them", peer.name()))).collect();
-        let history = one_history(&self.mesh, ONE_AGAIN);
+        let history = one_history(&self.mesh, PATIENCE);
         told_rightly(&self.mesh, &history);
         let places: BTreeMap<_, _> = history.into_iter().map(|line| (line.id, line.index)).collect();
         for (id, place) in &kept {

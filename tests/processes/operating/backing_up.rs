@@ -11,7 +11,7 @@ fn a_backup_of_a_directory_says_when_it_leaves_entries_out() {
     let mut mesh = Cluster::empty();
     // The long timeout keeps the leader appending while the others are stopped.
     for name in ["alice", "bob", "carol"] {
-        let launch = mesh.through_first(name).with("--timeout", "1m");
+        let launch = mesh.through_first(name).with("--timeout", "10m");
         mesh.start(launch.with("--data-dir", home.path(name).display())).ready();
     }
     until_voters(&mesh, 3);

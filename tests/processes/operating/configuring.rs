@@ -6,8 +6,8 @@ use std::fs;
 use std::process::Command;
 use std::sync::Arc;
 
-use mesh_tests::places::{eventually, eventually_within};
-use mesh_tests::{Home, Outcome, Process, SOLE_FOUNDING, http, ports};
+use mesh_tests::places::eventually;
+use mesh_tests::{Home, Outcome, Process, http, ports};
 
 #[test]
 fn the_file_of_init_works_from_another_directory_after_windows_has_saved_it() {
@@ -30,7 +30,7 @@ fn the_file_of_init_works_from_another_directory_after_windows_has_saved_it() {
 
     let mut job = command(&home, "run --on-leader --config etc/ops.env -- sh -c");
     let job = Process::start("job", job.arg("echo in $FOLKMOOT_GROUP; exec sleep 60"), Arc::default(), |_| ());
-    eventually_within(SOLE_FOUNDING, "the job runs", || job.stdout().iter().any(|line| line == "in ops"));
+    eventually("the job runs", || job.stdout().iter().any(|line| line == "in ops"));
     let request = b"GET /ready HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
     eventually("it is ready", || http::attempt(web, request).is_ok_and(|answer| answer.status == 200));
     assert!(home.path("etc/ops.data").is_dir() && home.path("etc/my logs").is_dir());

@@ -85,7 +85,7 @@ fn a_dash_sends_what_is_piped_in_and_is_otherwise_a_message() {
 fn a_dash_gives_up_on_a_pipe_that_stays_silent() {
     let shell = Shell::new();
     let say = Process::spawn("say", &mut shell.command("folkmoot say -"));
-    assert_eq!(say.exit_code_within(PATIENCE * 3), 2);
+    assert_eq!(say.exit_code(), 2);
     say.complaint("the remedy", |line| line.contains("--stdin"));
 }
 

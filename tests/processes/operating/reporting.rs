@@ -18,7 +18,7 @@ fn a_service_reports_its_leader_quorum_and_work_and_survives_a_reload() {
     let (manager, journal) = (home.path("notify"), home.path("journal"));
     let (notices, stream) =
         (UnixDatagram::bind(&manager).unwrap(), File::create(&journal).unwrap().metadata().unwrap());
-    notices.set_read_timeout(Some(PATIENCE * 2)).unwrap();
+    notices.set_read_timeout(Some(PATIENCE)).unwrap();
     let mut service = home.command("sh");
     service.args(["-c", r#"exec "$0" run --on-leader "$@" -- sleep 600 2>>journal"#]).arg(program::node());
     service.args(launch(&mesh, "alice", 0).with("--priority", 1).command().get_args());

@@ -4,8 +4,8 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
-use mesh_tests::places::eventually_within;
-use mesh_tests::{Cluster, Home, Outcome, PATIENCE, SOLE_FOUNDING, ports, program};
+use mesh_tests::places::eventually;
+use mesh_tests::{Cluster, Home, Outcome, PATIENCE, ports, program};
 
 fn files(home: &Home) -> Vec<String> {
     let mut names: Vec<_> =
@@ -27,7 +27,7 @@ fn the_settings_of_init_start_a_group_and_are_never_overwritten() {
     let launch = mesh.launch("alice").no_port().with("--data-dir", home.path("data").display());
     let variables = here.lines().filter_map(|line| line.split_once('='));
     let alice = mesh.start(variables.fold(launch, |launch, (name, value)| launch.env(name, value)));
-    eventually_within(SOLE_FOUNDING, "it is ready", || alice.events().iter().any(|event| event.is("ready")));
+    eventually("it is ready", || alice.events().iter().any(|event| event.is("ready")));
     assert_eq!(alice.address(), format!("127.0.0.1:{port}"));
     mesh_tests::places::place_of(alice, &alice.say("founded"));
 

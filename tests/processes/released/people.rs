@@ -2,8 +2,8 @@
 
 #![cfg(test)]
 
-use mesh_tests::places::eventually_within;
-use mesh_tests::{PATIENCE, side_by_side};
+use mesh_tests::places::eventually;
+use mesh_tests::side_by_side;
 use serde_json::{Value, json};
 
 use super::recording::Recorded;
@@ -19,9 +19,7 @@ fn check_open_calls(name: &str) {
     let mut recorded = Recorded::copy(name);
     let pager = format!("touch '{}'/paged-$FOLKMOOT_PERSON", recorded.mesh.home().dir().display());
     recorded.mesh.start(recorded.launch_alice("alice").with("--notify-person", pager)).ready();
-    eventually_within(3 * PATIENCE, "ana and cy are paged", || {
-        recorded.path("paged-ana").exists() && recorded.path("paged-cy").exists()
-    });
+    eventually("ana and cy are paged", || recorded.path("paged-ana").exists() && recorded.path("paged-cy").exists());
 }
 
 /// Everybody keeps their id and role, the reopened guest URL is open, and a removed account stays out.

@@ -1,7 +1,6 @@
 //! The first member coordinates; whoever leaves or dies, somebody does, and everybody knows who.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use mesh_tests::{Cluster, Peer};
 use rustix::process::Signal;
@@ -90,8 +89,7 @@ fn what_makes_no_sense_is_answered_as_invalid(peer: &Peer) {
 fn one_that_says_nothing_is_noticed_by_the_coordinator(mesh: &Cluster) {
     mesh.peer("emil").stop();
     for name in ["alice", "bob", "carol", "dave"] {
-        let limit = Duration::from_secs(20);
-        mesh.peer(name).wait_within(limit, "emil is missed", |event| event.is("left") && event["name"] == "emil");
+        mesh.peer(name).wait("emil is missed", |event| event.is("left") && event["name"] == "emil");
     }
     mesh.peer("emil").resume();
     assert_eq!(mesh.agree().name, "alice");

@@ -1,7 +1,5 @@
 //! Peers that ask the leader, who is the greatest, shows that it is there, and is replaced when it is silent.
 
-use std::time::Duration;
-
 use mesh_tests::Cluster;
 use serde_json::json;
 
@@ -24,7 +22,7 @@ fn the_greatest_leads_and_answers_until_it_is_silent_and_then_the_next_does() {
     mesh.peer("nine").stop();
     for name in ["one", "two", "five"] {
         let is_led = |event: &mesh_tests::Event| event.is("leader") && event["name"] == "five";
-        let told = mesh.peer(name).wait_within(Duration::from_secs(20), "five leads, and nobody was asked", is_led);
+        let told = mesh.peer(name).wait("five leads, and nobody was asked", is_led);
         assert_eq!(told["me"], json!(name == "five"));
     }
     all_are_answered(&mesh, "6*7", 42.0);

@@ -3,8 +3,8 @@
 use std::fs;
 use std::os::unix::fs::symlink;
 
-use mesh_tests::places::eventually_within;
-use mesh_tests::{Cluster, SOLE_FOUNDING, ports, program};
+use mesh_tests::places::eventually;
+use mesh_tests::{Cluster, ports, program};
 
 use super::{User, assert_says, start};
 
@@ -92,6 +92,6 @@ fn the_steps_of_init_give_a_group_with_locks_without_the_package() {
     fs::write(&settings, fs::read_to_string(&settings).unwrap().replace("0.0.0.0", "127.0.0.1")).unwrap();
     symlink(program::node(), user.home().join("folkmoot")).unwrap();
     let _member = start(user.program("sh").args(["-c", &format!("PATH=$HOME:$PATH; exec {step}")]));
-    eventually_within(SOLE_FOUNDING, "it leads", || user.run("leader --check --config ops.env").code == 0);
+    eventually("it leads", || user.run("leader --check --config ops.env").code == 0);
     assert_says(&user.run("lock a --config ops.env -- echo held"), 0, "held");
 }

@@ -4,8 +4,8 @@
 
 use std::fs;
 
-use mesh_tests::places::{eventually, eventually_within};
-use mesh_tests::{Cluster, PATIENCE, Peer};
+use mesh_tests::places::eventually;
+use mesh_tests::{Cluster, Peer};
 use serde_json::json;
 
 use super::User;
@@ -64,7 +64,7 @@ fn a_full_laptop_prefers_the_latest_files_and_keeps_those_whose_holders_are_remo
     }
     assert!(dee.ask(json!({"do": "remove", "name": "ana"})).is("reply"));
     let is_extra = |file: &str| directory.join(format!("files/{file}.extra")).exists();
-    eventually_within(PATIENCE * 3, "the copies are ordinary ones", || !is_extra(&middle) && !is_extra(&latest));
+    eventually("the copies are ordinary ones", || !is_extra(&middle) && !is_extra(&latest));
     let path = laptop.home().join("film");
     fs::write(&path, vec![7; 900 << 10]).unwrap();
     assert!(dee.ask(json!({"do": "send", "path": path})).is("error"));

@@ -1,7 +1,7 @@
 //! `folkmoot open` on a local network, with nothing but its defaults.
 
-use mesh_tests::places::{eventually_within, history, say_confirmed, until_voters};
-use mesh_tests::{Cluster, Launch, Network, PATIENCE, Peer};
+use mesh_tests::places::{eventually, history, say_confirmed, until_voters};
+use mesh_tests::{Cluster, Launch, Network, Peer};
 use serde_json::json;
 
 use super::User;
@@ -82,7 +82,7 @@ fn after_a_removal_a_newcomer_and_a_laptop_that_was_closed_find_each_other() {
     crew.network.renumber("ben", "10.77.0.12");
     crew.network.renumber("cy", "10.77.0.13");
     crew.mesh.start(launch).ready();
-    crew.open("ben").wait_within(PATIENCE * 4, "what he has missed", |event| event["text"] == "after");
+    crew.open("ben").wait("what he has missed", |event| event["text"] == "after");
 }
 
 struct Crew {
@@ -118,7 +118,7 @@ impl Crew {
     fn until_history_is(&self, expected: &[&str]) {
         self.mesh.peers().iter().for_each(|peer| drop(peer.ready()));
         // Members notice new addresses, and announce themselves, only every 5 s.
-        eventually_within(PATIENCE * 4, &format!("all have confirmed {expected:?}"), || {
+        eventually(&format!("all have confirmed {expected:?}"), || {
             self.mesh.live().into_iter().all(|peer| texts(peer) == expected)
         });
     }

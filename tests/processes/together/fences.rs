@@ -5,14 +5,11 @@ use std::collections::BTreeMap;
 use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use mesh_tests::places::eventually;
 use mesh_tests::{Bell, PATIENCE, Process, ports, unique_group};
 use rustix::process::Signal;
-
-/// The longest time until all follow one leader that has a quorum.
-const SETTLED: Duration = Duration::from_secs(40);
 
 #[test]
 fn a_later_leader_has_a_greater_fence_also_where_the_one_before_comes_back() {
@@ -219,7 +216,7 @@ impl Group {
             {
                 return fence.clone();
             }
-            assert!(began.elapsed() < SETTLED, "not one fence within {SETTLED:?}: {given:#?}");
+            assert!(began.elapsed() < PATIENCE, "not one fence within {PATIENCE:?}: {given:#?}");
         }
     }
 

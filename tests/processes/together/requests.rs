@@ -55,7 +55,7 @@ fn a_question_that_the_leader_takes_with_it_is_answered_by_the_next() {
 fn a_question_that_nobody_answers_is_given_up_after_five_seconds() {
     let mesh = Cluster::empty();
     let mut mesh = mesh;
-    let slow = |launch: mesh_tests::Launch| launch.with("--timeout", 30_000);
+    let slow = |launch: mesh_tests::Launch| launch.with("--timeout", "10m");
     let alice = slow(mesh.launch("alice"));
     mesh.start(alice).ready();
     let bob = slow(mesh.through_first("bob"));

@@ -4,8 +4,8 @@ use std::fs;
 use std::os::unix::process::ExitStatusExt as _;
 use std::process::Command;
 
-use mesh_tests::places::{eventually, eventually_within};
-use mesh_tests::{Outcome, PATIENCE, Process, side_by_side};
+use mesh_tests::places::eventually;
+use mesh_tests::{Outcome, Process, side_by_side};
 use rustix::process::Signal;
 use serde_json::json;
 
@@ -16,8 +16,10 @@ use crate::trio::{Trio, fails};
 fn commands_take_turns_through_a_killed_leader() {
     let trio = Trio::new();
     let [alice, _bob, _carol] = trio.found(&["--locks"]);
-    let first =
-        Process::spawn("first", &mut locked(&trio, 1, &["--ttl", "1m"], "echo $FOLKMOOT_FENCE; read code; exit $code"));
+    let first = Process::spawn(
+        "first",
+        &mut locked(&trio, 1, &["--ttl", "10m"], "echo $FOLKMOOT_FENCE; read code; exit $code"),
+    );
     let token = first.line("its token", |line| line.len() == 96);
     fails(
         &Process::spawn("impatient", &mut locked(&trio, 2, &["--no-wait"], "true")),
@@ -26,9 +28,9 @@ fn commands_take_turns_through_a_killed_leader() {
     );
     let waiting =
         |names: &[&str]| eventually("they wait", || trio.json(1, "locks")["locks"][0]["waiting"] == json!(names));
-    let quitter = Process::spawn("quitter", &mut locked(&trio, 1, &["--ttl", "1m"], "true"));
+    let quitter = Process::spawn("quitter", &mut locked(&trio, 1, &["--ttl", "10m"], "true"));
     waiting(&["bob"]);
-    let second = Process::spawn("second", &mut locked(&trio, 2, &["--ttl", "1m"], "echo $FOLKMOOT_FENCE"));
+    let second = Process::spawn("second", &mut locked(&trio, 2, &["--ttl", "10m"], "echo $FOLKMOOT_FENCE"));
     waiting(&["bob", "carol"]);
     assert!(quitter.signal(Signal::TERM) && alice.signal(Signal::KILL));
     waiting(&["carol"]);
@@ -51,10 +53,7 @@ fn the_next_holder_waits_until_the_command_of_a_killed_one_has_stopped() {
     let first = Process::spawn("first", &mut locked(&trio, 0, &["--ttl", "3", "--stop-after", "3"], slow_to_stop));
     first.line("its start", |line| line == "running");
     assert!(first.signal(Signal::KILL));
-    assert_eq!(
-        Process::spawn("second", &mut locked(&trio, 0, &[], "test -e stopped")).exit_code_within(2 * PATIENCE),
-        0
-    );
+    assert_eq!(Process::spawn("second", &mut locked(&trio, 0, &[], "test -e stopped")).exit_code(), 0);
 }
 
 #[test]
@@ -81,7 +80,7 @@ fn a_suspended_waiter_is_passed_over_and_runs_later() {
     eventually("it waits", || trio.status(0)["locks"]["waiting"] == 1);
     assert!(suspended.stop());
     holder.close_stdin();
-    assert_eq!(Process::spawn("next", &mut locked(&trio, 0, &[], "exit 8")).exit_code_within(2 * PATIENCE), 8);
+    assert_eq!(Process::spawn("next", &mut locked(&trio, 0, &[], "exit 8")).exit_code(), 8);
     assert!(suspended.signal(Signal::CONT));
     assert_eq!(suspended.exit_code(), 7);
 }
@@ -116,7 +115,7 @@ fn a_waiter_outlasts_the_restart_of_its_member_and_an_interrupt_ends_it_as_a_she
     eventually("it waits", || trio.status(0)["locks"]["waiting"] == 1);
     assert!(alice.signal(Signal::TERM) && alice.exit_code() == 0);
     let _alice = solo(&trio, &[]);
-    eventually_within(2 * PATIENCE, "it runs", || waiter.stdout() == ["running"]);
+    eventually("it runs", || waiter.stdout() == ["running"]);
     assert!(waiter.signal(Signal::INT));
     eventually("it ends", || waiter.ended().is_some());
     assert_eq!(

@@ -25,7 +25,7 @@ fn a_command_outlasts_its_ttl_after_each_restart_of_its_member() {
         eventually("it is held as before", || trio.json(0, "locks")["locks"][0]["fence"] == token);
     }
     holder.write(b"\n");
-    assert_eq!((holder.exit_code_within(3 * mesh_tests::PATIENCE), holder.stderr()), (3, vec![]));
+    assert_eq!((holder.exit_code(), holder.stderr()), (3, vec![]));
     assert_eq!(trio.json(1, "locks")["locks"], json!([]));
 }
 
@@ -43,7 +43,7 @@ fn a_holder_outlasts_a_restart_on_a_disk_that_makes_ten_syncs_in_its_ttl() {
     File::create(trio.path("sync")).unwrap().set_len(1_200).unwrap();
     let mut command = trio.command(2, &["--json", "--locks"]);
     let _carol = Process::spawn("carol", command.env("LD_PRELOAD", &*SLOW_DISK).env("SYNC_TIME", "sync"));
-    assert_eq!(holder.exit_code_within(3 * mesh_tests::PATIENCE), 3);
+    assert_eq!(holder.exit_code(), 3);
 }
 
 #[test]
@@ -127,7 +127,7 @@ fn a_holder_whose_observer_is_replaced_is_not_told_of_a_revocation() {
     assert!(bob.signal(Signal::TERM) && bob.exit_code() == 0);
     let _blank = observer("blank");
     // It tries for 15 s to release the lock, which only bob could do.
-    assert_eq!(holder.exit_code_within(4 * mesh_tests::PATIENCE), 76);
+    assert_eq!(holder.exit_code(), 76);
     fails(&holder, 76, "its member could not resume it");
 }
 

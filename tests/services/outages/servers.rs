@@ -5,18 +5,14 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::PathBuf;
 use std::process::Command;
-use std::time::Duration;
 
-use mesh_tests::places::eventually_within;
+use mesh_tests::places::eventually;
 use mesh_tests::{Home, Network, Outcome, Process, program};
 use serde_json::Value;
 
 pub(super) const FOUNDERS: [&str; 3] = ["alpha", "beta", "gamma"];
 
 const HOSTS: [&str; 5] = ["alpha", "beta", "gamma", "spare", "extra"];
-
-/// Members dial a missing voter only every few seconds, and a removed one exits after up to 15 s.
-const PATIENCE: Duration = Duration::from_secs(40);
 
 /// The job holds a lock on a file that all hosts share, so a start that cannot get it has met another job.
 const JOB: &str = r#"exec 9>>../lock; flock --nonblock 9 || echo "$FOLKMOOT_NAME" >>../overlaps; exec sleep 600"#;
@@ -108,7 +104,7 @@ impl Servers {
     #[track_caller]
     pub(super) fn until_says(&self, host: &str, words: &str, text: &str) -> String {
         let said = std::cell::RefCell::new(String::new());
-        eventually_within(PATIENCE, &format!("`{words}` on {host} says {text:?}"), || {
+        eventually(&format!("`{words}` on {host} says {text:?}"), || {
             let outcome = self.ask(host, words);
             said.replace([outcome.stdout, outcome.stderr].concat().join("\n"));
             said.borrow().contains(text)
@@ -124,7 +120,7 @@ impl Servers {
 
     #[track_caller]
     pub(super) fn until(&self, what: &str, is_so: impl Fn() -> bool) {
-        eventually_within(PATIENCE, what, is_so);
+        eventually(what, is_so);
     }
 
     /// Waits until these hosts have a quorum, and agree that one of them runs the job.

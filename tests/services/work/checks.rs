@@ -3,8 +3,8 @@
 use std::fs;
 use std::path::Path;
 
-use mesh_tests::places::{eventually, eventually_within};
-use mesh_tests::{PATIENCE, Process};
+use mesh_tests::Process;
+use mesh_tests::places::eventually;
 use rustix::process::Signal;
 use serde_json::json;
 
@@ -65,7 +65,7 @@ fn a_check_that_is_still_starting_processes_at_its_deadline_leaves_none() {
     let options = ["run", "--on-leader", "--check-interval", "0.2", "--host-check", check];
     let alice = Process::spawn("alice", trio.solo(&options).arg("--").args(STAYS));
     // On a busy host, many runs reach their deadline before the shell has started.
-    eventually_within(3 * PATIENCE, "the check has run again", || trio.path("again").exists());
+    eventually("the check has run again", || trio.path("again").exists());
     let children = fs::read_to_string(trio.path("children")).unwrap();
     let left: Vec<_> = children.lines().filter(|id| Path::new("/proc").join(id).exists()).collect();
     assert_eq!(left, [""; 0]);

@@ -3,10 +3,9 @@
 use std::fs;
 
 use mesh_tests::Process;
-use mesh_tests::places::{eventually, eventually_within};
+use mesh_tests::places::eventually;
 use rustix::process::Signal;
 
-use super::LIMIT;
 use crate::trio::{NAMES, Trio};
 
 /// A job that runs until a file tells it to end with 0.
@@ -39,7 +38,7 @@ fn an_outage_that_fails_the_job_on_two_hosts_leaves_the_group_its_quorum() {
         member.complaint("that its job has failed", |line| line.contains("the command ended with 1"));
     }
     fs::remove_file(trio.path("down")).unwrap();
-    eventually_within(LIMIT, "the job works", || members.iter().any(|member| !member.stdout().is_empty()));
+    eventually("the job works", || members.iter().any(|member| !member.stdout().is_empty()));
     assert!(members.iter().all(Process::is_running));
 }
 
@@ -92,7 +91,7 @@ fn a_job_that_has_succeeded_once_on_every_host_is_a_stall() {
     members.iter().for_each(|member| drop(member.line("its job", |line| line == "runs")));
     let runs = members.each_ref().map(Process::stdout);
     for at in 0..3 {
-        eventually_within(LIMIT, "it sees the stall", || trio.status(at)["work"]["stalled"] == true);
+        eventually("it sees the stall", || trio.status(at)["work"]["stalled"] == true);
         let finding = trio.finding(at, "work_stalled");
         assert!(finding["problem"].as_str().is_some_and(|text| text.contains("its job ended with 0")), "{finding}");
     }

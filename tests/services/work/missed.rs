@@ -2,12 +2,11 @@
 
 use std::fs::File;
 
-use mesh_tests::places::{eventually, eventually_within};
+use mesh_tests::places::eventually;
 use mesh_tests::{Process, http, ports};
 use rustix::process::Signal;
 use serde_json::{Value, json};
 
-use super::LIMIT;
 use super::once::{is_waiting, once, solo};
 use crate::preload::SLOW_DISK;
 use crate::trio::{Trio, fails};
@@ -33,7 +32,7 @@ fn an_outage_delays_a_caller_that_waits_and_leaves_the_others_run_on_record() {
         let metrics = http::exchange(page, b"GET /metrics HTTP/1.0\r\nHost: localhost\r\n\r\n").body;
         metrics.lines().any(|line| line.starts_with(name) && line.ends_with(value))
     };
-    eventually_within(LIMIT, "it is counted", || is_metric("folkmoot_runs_missed_total", " 1"));
+    eventually("it is counted", || is_metric("folkmoot_runs_missed_total", " 1"));
     alice.line("with the announcement", |line| line.contains("the run `backup-1` was missed"));
     assert!(is_metric("folkmoot_missed_runs", " 1.0"));
 
@@ -54,7 +53,7 @@ fn a_clean_stop_during_a_claim_frees_the_key_even_on_a_slow_disk() {
     eventually("the claim is on its way", || trio.status(0)["unconfirmed"] != 0);
     alice.signal(Signal::TERM);
     assert_eq!(caller.answer().unwrap()["code"], "left");
-    assert_eq!(alice.exit_code_within(LIMIT), 0);
+    assert_eq!(alice.exit_code(), 0);
     let _alice = solo(&trio);
     until_missed(&trio, 0, "its member was stopping");
     assert_eq!(once(&trio, 0, "backup-1", "exit 5").exit_code(), 5);
@@ -139,7 +138,7 @@ fn an_exit_code_reaches_a_member_that_returns_after_the_caller_has_gone() {
     alice.signal(Signal::TERM);
     alice.exit_code();
     runner.write(b"\n");
-    assert_eq!(runner.exit_code_within(LIMIT), 4);
+    assert_eq!(runner.exit_code(), 4);
     let _alice = solo(&trio);
     eventually("the code is on record", || trio.json(0, "runs")["runs"][0]["code"] == 4);
 }

@@ -16,16 +16,11 @@ mod unstoppable;
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt as _;
-use std::time::Duration;
 
-use mesh_tests::PATIENCE;
-use mesh_tests::places::eventually_within;
+use mesh_tests::places::eventually;
 use serde_json::Value;
 
 use crate::trio::{NAMES, Trio};
-
-/// The longest wait for a state of the work. It may include the founding, three failures and a handover.
-const LIMIT: Duration = PATIENCE.saturating_mul(2);
 
 /// A job that prints the ids of its supervisor and of itself, and stays.
 const STAYS: [&str; 3] = ["sh", "-c", r#"echo "pids $PPID $$"; exec sleep 600"#];
@@ -40,7 +35,7 @@ impl Trio {
 
     /// Waits until the member `at` sees the member `of` in a state, for a reason that contains `why`.
     fn until_state(&self, at: usize, of: usize, state: &str, why: &str) {
-        eventually_within(LIMIT, &format!("{} is {state}: {why}", NAMES[of]), || {
+        eventually(&format!("{} is {state}: {why}", NAMES[of]), || {
             let candidate = self.candidate(at, of);
             candidate["state"] == state && candidate["reason"].as_str().unwrap_or_default().contains(why)
         });
@@ -49,12 +44,12 @@ impl Trio {
     /// Waits until all three say that this member's work runs, and has passed its check if it has one.
     fn until_works(&self, worker: usize) {
         let agrees = |status: Value| status["work"]["at"] == NAMES[worker] && status["work"]["why"].is_null();
-        eventually_within(LIMIT, &format!("{} works", NAMES[worker]), || (0..3).all(|at| agrees(self.status(at))));
+        eventually(&format!("{} works", NAMES[worker]), || (0..3).all(|at| agrees(self.status(at))));
     }
 
     /// Waits until carol's `leaders` has a line with this text.
     fn until_recorded(&self, text: &str) {
-        eventually_within(LIMIT, text, || self.ask(2, &["leaders"]).stdout.concat().contains(text));
+        eventually(text, || self.ask(2, &["leaders"]).stdout.concat().contains(text));
     }
 
     /// Returns the finding of a kind in a member's diagnosis, or null.

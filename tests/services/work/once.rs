@@ -3,7 +3,7 @@
 use std::fs;
 
 use mesh_tests::places::eventually;
-use mesh_tests::{PATIENCE, Process, http, ports, program};
+use mesh_tests::{Process, http, ports, program};
 use rustix::process::Signal;
 use serde_json::json;
 
@@ -33,7 +33,7 @@ fn a_claim_outlasts_the_long_timeout_of_a_hung_leader() {
     let [alice, _bob, _carol] = trio.found(&["--timeout", "8s"]);
     alice.stop();
     let callers = [1, 2].map(|at| once(&trio, at, "backup", "echo ran"));
-    assert_eq!(callers.each_ref().map(|caller| caller.exit_code_within(PATIENCE * 3)), [0, 0]);
+    assert_eq!(callers.each_ref().map(|caller| caller.exit_code()), [0, 0]);
     assert_eq!(callers.each_ref().map(Process::stdout).concat(), ["ran"]);
 }
 

@@ -1,7 +1,7 @@
 //! What `status`, `doctor` and the log say about the work and the voters.
 
-use mesh_tests::places::{eventually, eventually_within};
-use mesh_tests::{Launch, PATIENCE, Process};
+use mesh_tests::places::eventually;
+use mesh_tests::{Launch, Process};
 use serde_json::json;
 
 use super::STAYS;
@@ -15,9 +15,7 @@ fn every_member_says_that_a_job_runs_nowhere_and_why() {
     let carol = trio.start(2, &["--voters", "3"]);
     trio.until_state(2, 0, "resting", "its job ended with 3");
     assert_eq!(trio.status(2)["work"]["stalled"], false);
-    eventually_within(PATIENCE * 3, "all see the stall", || {
-        (0..3).all(|at| trio.status(at)["work"]["stalled"] == true)
-    });
+    eventually("all see the stall", || (0..3).all(|at| trio.status(at)["work"]["stalled"] == true));
     for at in 0..3 {
         let (status, finding) = (trio.json(at, "status"), trio.finding(at, "work_stalled"));
         assert!(status["work"]["at"].is_null() && status["work"]["down_s"].as_u64() >= Some(15), "{status}");

@@ -3,12 +3,11 @@
 use std::fs::File;
 
 use mesh_tests::http::{Visitor, exchange};
-use mesh_tests::places::{eventually, eventually_within};
+use mesh_tests::places::eventually;
 use mesh_tests::{Process, ports};
 use rustix::process::Signal;
 use serde_json::json;
 
-use super::LIMIT;
 use crate::preload::SLOW_DISK;
 use crate::trio::{NAMES, Trio};
 
@@ -67,7 +66,7 @@ fn a_slow_leader_of_a_quiet_group_makes_way_is_named_everywhere_and_returns_once
     let labels = format!(r#"peer={},kind="disk""#, hosts.trio.status(0)["id"]);
     assert!(matches!(named[..], [line] if line.contains(&labels)), "{metrics}");
     hosts.set_sync_time(0, 0);
-    eventually_within(LIMIT * 2, "the job is back", || hosts.starts().ends_with("bob\nalice\n"));
+    eventually("the job is back", || hosts.starts().ends_with("bob\nalice\n"));
 }
 
 #[test]
@@ -84,9 +83,7 @@ fn the_job_runs_on_while_all_disks_are_slow_and_moves_when_one_hangs() {
     }
     assert_eq!(hosts.starts(), starts);
     hosts.set_sync_time(0, 600_000);
-    eventually_within(LIMIT, "alice says why she is not ready", || {
-        hosts.get(0, "/ready").contains("disk does not work")
-    });
+    eventually("alice says why she is not ready", || hosts.get(0, "/ready").contains("disk does not work"));
     hosts.trio.until_works(1);
 }
 
@@ -97,11 +94,11 @@ fn a_backup_gives_up_on_a_hung_disk_and_works_once_that_recovers() {
     hosts.set_sync_time(1, 600_000);
     let mut command = hosts.trio.shell(1, &["backup", "backup.db"]);
     let backup = Process::spawn("backup", &mut command);
-    eventually_within(LIMIT * 2, "it gives up", || backup.stderr().concat().contains("back up another member"));
+    eventually("it gives up", || backup.stderr().concat().contains("back up another member"));
     assert_eq!(backup.exit_code(), 1);
 
     hosts.set_sync_time(1, 0);
-    eventually_within(LIMIT, "the disk works", || hosts.trio.status(1)["disk"]["fit"] == true);
+    eventually("the disk works", || hosts.trio.status(1)["disk"]["fit"] == true);
     assert_eq!(Process::spawn("backup", &mut command).exit_code(), 0);
 }
 

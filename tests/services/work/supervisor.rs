@@ -4,13 +4,13 @@ use std::fs;
 use std::os::unix::fs::symlink;
 use std::time::Duration;
 
-use mesh_tests::places::{eventually, eventually_within};
+use mesh_tests::places::eventually;
 use mesh_tests::{PATIENCE, Process};
 use rustix::process::{Signal, kill_process};
 use serde_json::json;
 use transport::clock::uptime;
 
-use super::{LIMIT, STAYS};
+use super::STAYS;
 use crate::jobs::{Paused, is_gone, pids};
 use crate::trio::{Trio, fails};
 
@@ -102,7 +102,7 @@ fn a_job_outlasts_a_pause_of_its_supervisor_while_the_lease_goes_on() {
     let paused = Paused::new(pids(&alice)[0]);
     let guard = trio.connect(0).ask(&json!({ "do": "lead" })).unwrap();
     let overdue = Duration::from_secs_f64(guard["until"].as_f64().unwrap() + 3.0);
-    eventually_within(LIMIT, "the old deadline and the stopping time are long past", || overdue < uptime());
+    eventually("the old deadline and the stopping time are long past", || overdue < uptime());
     drop(paused);
     alice.signal(Signal::TERM);
     alice.exit_code();

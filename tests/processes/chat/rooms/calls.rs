@@ -3,8 +3,8 @@
 use std::fs;
 
 use mesh_tests::http::Visitor;
-use mesh_tests::places::{eventually, eventually_within, until_confirmed};
-use mesh_tests::{Cluster, PATIENCE, Peer};
+use mesh_tests::places::{eventually, until_confirmed};
+use mesh_tests::{Cluster, Peer};
 use serde_json::{Value, json};
 
 use super::{done, edit, react, say_in, start_with_rooms};
@@ -114,7 +114,7 @@ pub(super) fn pages(mesh: &Cluster, person: &str) -> Vec<Value> {
 
 fn until_paged(mesh: &Cluster, person: &str, text: &str) {
     let is_paged = || pages(mesh, person).iter().any(|page| page["text"] == text);
-    eventually_within(3 * PATIENCE, &format!("{person} is paged for {text:?}"), is_paged);
+    eventually(&format!("{person} is paged for {text:?}"), is_paged);
 }
 
 /// Waits for these pages, and fails if there are any others.

@@ -3,8 +3,8 @@
 use std::fs;
 
 use mesh_tests::http::{Hook, Visitor, exchange};
-use mesh_tests::places::{eventually, eventually_within, place_of, until_confirmed};
-use mesh_tests::{Cluster, PATIENCE, Peer};
+use mesh_tests::places::{eventually, place_of, until_confirmed};
+use mesh_tests::{Cluster, Peer};
 use serde_json::{Value, json};
 
 use super::calls::{account, pages};
@@ -102,7 +102,7 @@ fn a_member_that_missed_deleted_messages_says_that_its_list_may_be_wrong() {
     let alice = mesh.peer("alice");
     let place = place_of(alice, &post(alice, &hook, "[FIRING] Disk"));
     alice.say("filler");
-    eventually_within(3 * PATIENCE, "the message is deleted", || {
+    eventually("the message is deleted", || {
         alice.ask(json!({"do": "history", "from": 1}))["first"].as_u64() > Some(place)
     });
     assert_eq!(done(alice, json!({"do": "alerts"}))["complete"], true);
@@ -167,7 +167,7 @@ fn an_alert_is_taken_and_closed_after_keep_has_deleted_its_message() {
     let message = post(alice, &hook, "[FIRING] Disk");
     let place = place_of(alice, &message);
     alice.say("filler");
-    eventually_within(3 * PATIENCE, "the message is deleted", || {
+    eventually("the message is deleted", || {
         alice.ask(json!({"do": "history", "from": 1}))["first"].as_u64() > Some(place)
     });
     let launch = alice.launch().clone();
@@ -299,7 +299,7 @@ fn doctor_fails_once_the_last_pager_is_gone_even_at_a_member_that_never_met_it()
     let alice = mesh.peer("alice");
     account(alice, "ana");
     post(alice, &hook, "[FIRING] Disk\n@ana");
-    eventually_within(3 * PATIENCE, "ana is paged", || !pages(&mesh, "ana").is_empty());
+    eventually("ana is paged", || !pages(&mesh, "ana").is_empty());
     // No event says when the command has ended, but it has by the time that a later one has.
     done(alice, json!({"do": "person", "test": "ana"}));
     assert!(!mesh.run("bob", &["doctor", "--cluster"]).stdout.concat().contains("no host pages"));
@@ -340,14 +340,14 @@ fn an_alert_is_paged_again_until_it_is_taken() {
         let is_repeat = |page: &&Value| page["repeat"].is_u64() && page["summary"].as_str().unwrap().contains(name);
         pages(&mesh, "alice").iter().filter(is_repeat).count()
     };
-    eventually_within(3 * PATIENCE, "the alert is repeated twice", || repeats("Disk") >= 2);
+    eventually("the alert is repeated twice", || repeats("Disk") >= 2);
     assert!(pages(&mesh, "alice")[0]["repeat"].is_null());
     react(alice, &disk, "ack");
     until_listed(alice, &["open Mail", "taken Disk"]);
 
     // The other alert marks the time. One page may already be under way.
     let [taken, open] = ["Disk", "Mail"].map(repeats);
-    eventually_within(2 * PATIENCE, "four more rounds pass", || repeats("Mail") >= open + 4);
+    eventually("four more rounds pass", || repeats("Mail") >= open + 4);
     assert!(repeats("Disk") <= taken + 1, "{:?}", pages(&mesh, "alice"));
 }
 

@@ -22,7 +22,7 @@ fn a_newcomer_to_a_restored_group_repeats_all_alerts_but_those_of_the_backup() {
     let bob = mesh.start(launch.with("--notify", COMMAND).with("--notify-repeat", "1s"));
     bob.ready();
     until_listed(bob, &["open Disk", "open Mail"]);
-    eventually_within(3 * PATIENCE, "bob is paged three times", || pages(&mesh, "bob").len() >= 3);
+    eventually("bob is paged three times", || pages(&mesh, "bob").len() >= 3);
     for summary in column(&pages(&mesh, "bob"), "summary") {
         assert!(summary.contains("Disk") && !summary.contains("Mail"), "{summary}");
     }
@@ -84,7 +84,7 @@ fn a_firing_after_a_takeover_is_paged_before_its_next_repeat() {
     let alice = mesh.peer("alice");
     let fire_and_await_page = |text: &str| {
         assert_eq!(post_with(alice, &hook, "key=db&state=firing", &format!("{text} @alice")), "ok");
-        eventually_within(9 * PATIENCE, text, || column(&pages(&mesh, "alice"), "summary").concat().contains(text));
+        eventually_within(2 * PATIENCE, text, || column(&pages(&mesh, "alice"), "summary").concat().contains(text));
     };
     fire_and_await_page("first outage");
     mesh.peer("bob").kill();

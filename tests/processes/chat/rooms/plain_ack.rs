@@ -1,8 +1,7 @@
 //! What `ack` takes when it is given no message, and what it says. The tests of `member::board` have all the rules.
 
-use mesh_tests::PATIENCE;
 use mesh_tests::http::Visitor;
-use mesh_tests::places::{eventually, eventually_within, until_confirmed};
+use mesh_tests::places::{eventually, until_confirmed};
 use serde_json::json;
 
 use super::calls::{account, pages};
@@ -89,7 +88,7 @@ fn the_fallback_takes_what_has_paged_them_even_through_a_member_that_pages_nobod
     let token = done(alice, json!({"do": "person", "add": "ana"})).text("token");
     // Nobody has this name, so the fallback gets the first page.
     post_group(alice, &hook, &[("Disk", "@leaver look")]);
-    eventually_within(3 * PATIENCE, "ana is paged", || !pages(&mesh, "ana").is_empty());
+    eventually("ana is paged", || !pages(&mesh, "ana").is_empty());
     // The pager reports the page to bob once its command has ended, and no event says when that is.
     assert_eq!(done(alice, json!({"do": "person", "test": "ana"}))["paged"], "ana");
     post_group(alice, &hook, &[("Disk", "@leaver look"), ("Mail", "@bob look")]);

@@ -1,7 +1,6 @@
 //! A retraction erases an alert's text everywhere, and leaves its state alone.
 
-use mesh_tests::PATIENCE;
-use mesh_tests::places::{eventually, eventually_within, history, place_of};
+use mesh_tests::places::{eventually, history, place_of};
 use mesh_tests::traces::{long_secret, until_erased, until_stored};
 use serde_json::{Value, json};
 
@@ -104,7 +103,7 @@ fn check_pages(options: &[(&str, &str)], count: usize) {
     done(alice, json!({"do": "retract", "message": message}));
     std::fs::write(mesh.path("works"), "").unwrap();
 
-    eventually_within(3 * PATIENCE, "alice is paged", || pages(&mesh, "alice").len() >= count);
+    eventually("alice is paged", || pages(&mesh, "alice").len() >= count);
     for page in pages(&mesh, "alice") {
         assert_eq!(page["summary"], "[FIRING] (retracted)");
         assert!(!page.to_string().contains("hunter2"), "{page}");
