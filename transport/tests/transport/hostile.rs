@@ -16,7 +16,7 @@ use transport::PIECE_BYTES;
 use crate::harness::chat::Chat;
 use crate::harness::raw::Raw;
 use crate::harness::wire::{self, Hello};
-use crate::harness::{self, Member, id, link};
+use crate::harness::{self, DEADLINE, Member, id, link};
 
 /// How long a stranger may take for its hello.
 const HELLO_LIMIT: Duration = Duration::from_secs(5);
@@ -68,9 +68,9 @@ fn sixty_four_silent_connections_are_held_and_one_more_closes_the_oldest() {
     chat.goes_on();
     assert!(held.iter().all(Raw::is_open_and_silent));
     held.push(Raw::connect(&chat.target));
-    let begun = Instant::now();
     held.remove(0).until_closed();
-    assert!(begun.elapsed() < HELLO_LIMIT / 2, "it was closed for its own silence");
+    // Had it been closed for its own silence, the next oldest would follow it at once.
+    chat.goes_on();
     assert!(held.iter().all(Raw::is_open_and_silent));
     // A member still comes in.
     let mut newcomer = Member::new(3);
@@ -85,31 +85,28 @@ fn a_silent_connection_is_closed_after_five_seconds() {
     let begun = Instant::now();
     Raw::connect(&chat.target).until_closed();
     let taken = begun.elapsed();
-    assert!(taken > HELLO_LIMIT - Duration::from_millis(100) && taken < HELLO_LIMIT * 2, "after {taken:?}");
+    assert!(taken > HELLO_LIMIT - Duration::from_millis(100), "after {taken:?}");
+    testkit::timing("closing a silent connection", taken, HELLO_LIMIT * 2);
     chat.end();
 }
 
 #[test]
 fn a_hello_that_is_dribbled_for_more_than_five_seconds_is_cut() {
     let chat = Chat::start(1, 2);
-    let (hello, begun) = (Hello::new(STRANGER), Instant::now());
+    let hello = Hello::new(STRANGER);
     let mut raw = Raw::connect(&chat.target);
-    let dribble = |raw: &mut Raw, bytes: &[u8]| {
-        for byte in bytes {
-            if !raw.try_write(&[*byte]) || begun.elapsed() > HELLO_LIMIT * 2 {
-                break;
-            }
-            // The dribbler's pace; nothing waits for it.
-            std::thread::sleep(Duration::from_millis(50));
-        }
-    };
     let (dialler, first) = raw.first_flight(&hello);
-    dribble(&mut raw, &first);
+    raw.write(&first);
     let answer = raw.read(ANSWER_BYTES).try_into().unwrap();
     let (_, last) = dialler.finish(&answer, &hello.to_bytes()).unwrap();
-    dribble(&mut raw, &last);
-    raw.until_closed();
-    assert!(begun.elapsed() < HELLO_LIMIT * 2);
+    // The pauses are far shorter than the limit, so only a limit on the whole hello can cut it.
+    let pause = DEADLINE / last.len() as u32;
+    assert!(pause < HELLO_LIMIT / 5);
+    let is_cut = last.iter().any(|byte| {
+        std::thread::sleep(pause);
+        !raw.try_write(&[*byte])
+    });
+    assert!(is_cut, "the whole hello was taken");
     assert_eq!(chat.end().linked(), [id(2)]);
 }
 

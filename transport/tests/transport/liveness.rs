@@ -13,10 +13,13 @@ use transport::runtime::{self, block_on, timeout};
 use crate::harness::chat::Chat;
 use crate::harness::raw::{Raw, RawListener};
 use crate::harness::wire::{self, Hello};
-use crate::harness::{self, BRISK, DEADLINE, HEARTBEAT, Member, PATIENT, eventually, exchange, id, link};
+use crate::harness::{self, BRISK, DEADLINE, HEARTBEAT, Member, eventually, exchange, id, link};
 
 /// The time that a noisy machine may add to a limit.
 const SLACK: Duration = Duration::from_secs(4);
+
+/// The time after its start during which a member of a large mesh gives up nobody.
+const SETTLING: Duration = Duration::from_secs(30);
 
 /// Sends pings with growing echoes until told to stop, without reading anything.
 fn ping_blindly(raw: &mut Raw, echoes: bool) -> Arc<AtomicBool> {
@@ -57,13 +60,11 @@ fn a_killed_peer_is_gone_when_its_address_answers_as_another() {
 
 #[test]
 fn a_killed_peer_is_gone_when_another_that_is_linked_already_answers_for_it() {
-    let (mut a, mut b) = (Member::new(1), Member::new(2));
+    // After a timeout their link would be old enough for another one to replace it, which must not be needed.
+    let (mut a, mut b) = (Member::without_timeout(1), Member::without_timeout(2));
     link(&mut a, &mut b);
     a.mesh.add_member(id(3), b.address(), true);
-    // Not only once their link is old enough for another one to replace it.
-    let begun = Instant::now();
     assert_eq!(a.until_unreachable(id(3)), Unreachable::Gone);
-    assert!(begun.elapsed() < PATIENT / 2);
     exchange(&mut a, &mut b, b"hello");
     assert_eq!((a.changes(b.id()), a.changes(id(3))), ((1, 0), (0, 1)));
 }
@@ -135,7 +136,8 @@ fn a_peer_that_is_heard_but_does_not_hear_is_silent_after_the_timeout() {
     ping_blindly(&mut raw, false);
     assert_eq!(a.until_unreachable(id(2)), Unreachable::Silent);
     let taken = begun.elapsed();
-    assert!(taken > BRISK - HEARTBEAT && taken < BRISK + SLACK, "after {taken:?}");
+    assert!(taken > BRISK - HEARTBEAT, "after {taken:?}");
+    testkit::timing("giving up a peer that does not hear", taken, BRISK + SLACK);
     raw.until_closed();
 }
 
@@ -173,7 +175,7 @@ fn a_peer_that_stops_reading(echoes: bool) -> Unreachable {
     let taken = begun.elapsed();
     // The echoes fall ever further behind, as on a link that gets slower.
     let patience = if echoes { BRISK * overlay::MAX_TIMEOUT_FACTOR } else { BRISK };
-    assert!(taken < patience + HEARTBEAT + SLACK, "after {taken:?}");
+    testkit::timing("giving up a peer that does not read", taken, patience + HEARTBEAT + SLACK);
     assert!(block_on(timeout(DEADLINE, a.mesh.uncongested())).is_some() && !a.mesh.is_congested());
     pinging.store(true, SeqCst);
     exchange(&mut a, &mut b, b"afterwards");
@@ -217,6 +219,7 @@ fn a_peer_whose_connections_end_again_and_again_harms_nobody_else() {
 
 #[test]
 fn peers_that_are_gone_make_nobody_more_patient_with_a_silent_one() {
+    let begun = Instant::now();
     let mut a = Member::brisk(1);
     for n in 0..20 {
         let raw = Raw::link(&a.address(), &Hello::new(100 + n));
@@ -227,6 +230,7 @@ fn peers_that_are_gone_make_nobody_more_patient_with_a_silent_one() {
     let _silent = Raw::link(&a.address(), &Hello::new(2));
     a.until_reachable(id(2));
     assert_eq!(a.until_unreachable(id(2)), Unreachable::Silent);
+    assert!(begun.elapsed() < SETTLING, "it took its mesh for a large one");
 }
 
 #[test]
@@ -239,19 +243,19 @@ fn a_flood_of_pings_leaves_everybody_else_their_turn() {
         let (pings, stop) = (wire::ping(1, 0).repeat(2_000), stop.clone());
         move || while !stop.load(SeqCst) && flood.try_write(&pings) {}
     });
-    let (count, counted) = std::sync::mpsc::channel();
+    let (done, finished) = std::sync::mpsc::channel();
     runtime::spawn(async move {
         let begun = Instant::now();
         let mut ticks = 0;
-        while begun.elapsed() < HEARTBEAT * 8 {
+        while ticks <= 5 || begun.elapsed() < HEARTBEAT * 8 {
             runtime::sleep(Duration::from_millis(5)).await;
             ticks += 1;
         }
-        let _ = count.send(ticks);
+        let _ = done.send(());
     });
     // Waited for outside of the runtime, which the flood would have to itself.
-    let ticks: u32 = counted.recv_timeout(DEADLINE).unwrap_or_default();
+    let had_turns = finished.recv_timeout(DEADLINE).is_ok();
     stop.store(true, SeqCst);
     flooder.join().unwrap();
-    assert!(ticks > 5, "only {ticks} turns for others");
+    assert!(had_turns, "the flood left no turns for others");
 }

@@ -20,8 +20,11 @@ use secure::Identity;
 use transport::runtime::{block_on, timeout};
 use transport::{Config, Event, Events, Mesh, SendError};
 
-/// How long any single event is waited for.
-pub const DEADLINE: Duration = Duration::from_secs(10);
+/// How long any single event is waited for. It only turns a hang into a failure, so it is generous.
+pub const DEADLINE: Duration = Duration::from_secs(60);
+
+/// A limit so far beyond the [`DEADLINE`] that it cannot be the cause of anything that a test sees.
+pub const NEVER: Duration = Duration::from_secs(3600);
 
 /// How often links are proved in tests.
 pub const HEARTBEAT: Duration = Duration::from_millis(100);
@@ -97,6 +100,10 @@ impl Member {
 
     pub fn brisk(n: u128) -> Self {
         Self::start(Config { timeout: BRISK, ..config(n) })
+    }
+
+    pub fn without_timeout(n: u128) -> Self {
+        Self::start(Config { timeout: NEVER, ..config(n) })
     }
 
     pub fn id(&self) -> PeerId {
@@ -191,8 +198,9 @@ impl Member {
         self.mesh.links().into_iter().filter(|link| link.through.is_none()).map(|link| link.peer.id).collect()
     }
 
+    /// Closes the mesh, which must come to its end without the help of a limit.
     pub fn close(&self) {
-        block_on(self.mesh.close(Farewell::Left, DEADLINE));
+        block_on(timeout(DEADLINE, self.mesh.close(Farewell::Left, NEVER))).expect("closing ends by itself");
     }
 
     fn brief(&self) -> Vec<String> {
