@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst};
 use std::thread::JoinHandle;
+use std::time::Duration;
 
 use overlay::Address;
 
@@ -31,6 +32,8 @@ impl Chat {
                 b.send(a.id(), &word);
                 assert_eq!(a.messages_until(b.id(), &word).len(), 1);
                 counter.fetch_add(1, SeqCst);
+                // Without a pause, the talk would keep a core busy for as long as a test waits for a timeout.
+                std::thread::sleep(Duration::from_millis(1));
             }
             assert_eq!((a.changes(b.id()), b.changes(a.id())), ((1, 0), (1, 0)), "their link fell");
             a
