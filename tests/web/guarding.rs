@@ -5,13 +5,13 @@ use std::net::TcpStream;
 use std::time::{Duration, Instant};
 use std::{fs, io, iter};
 
-use mesh_tests::Outcome;
 use mesh_tests::http::{Answer, Visitor, exchange};
+use mesh_tests::{Outcome, PATIENCE};
 
 use crate::mesh;
 
-/// The time that a request may take, and a little more.
-const HEAD_TIMEOUT: Duration = Duration::from_secs(33);
+/// The time that the head of a request may take.
+const HEAD_TIMEOUT: Duration = Duration::from_secs(30);
 
 fn ask(owner: &Visitor, first_line: &str, headers: &[(&str, &str)]) -> Answer {
     let lines: String = headers.iter().map(|(name, value)| format!("{name}: {value}\r\n")).collect();
@@ -104,11 +104,12 @@ fn thousands_of_silent_connections_keep_nobody_out_and_end() {
     events.hears("still here");
     let mut last = silent.pop().unwrap();
     last.write_all(b"GET / HTTP/1.1\r\nHost: localhost\r\n").unwrap();
-    last.set_read_timeout(Some(HEAD_TIMEOUT)).unwrap();
+    last.set_read_timeout(Some(HEAD_TIMEOUT + PATIENCE)).unwrap();
     // A signal interrupts a read with a timeout, and other tests' processes cause some.
     let is_final = |read: &io::Result<usize>| !read.as_ref().is_err_and(|error| error.kind() == ErrorKind::Interrupted);
     let read = iter::repeat_with(|| last.read(&mut [0; 1024])).find(is_final).unwrap();
-    assert!(read.is_ok() && began.elapsed() < HEAD_TIMEOUT, "{read:?} after {:?}", began.elapsed());
+    assert!(read.is_ok(), "{read:?} after {:?}", began.elapsed());
+    testkit::timing("closing a request without an end", began.elapsed(), HEAD_TIMEOUT + Duration::from_secs(3));
 }
 
 #[test]

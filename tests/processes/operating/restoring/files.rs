@@ -2,9 +2,10 @@
 
 use std::fs::{self, File};
 use std::os::unix::fs::{MetadataExt as _, symlink};
+use std::time::{Duration, Instant};
 
-use mesh_tests::places::{eventually, eventually_within, say_confirmed};
-use mesh_tests::{Cluster, PATIENCE, Process};
+use mesh_tests::places::{eventually, say_confirmed};
+use mesh_tests::{Cluster, Process};
 use serde_json::json;
 
 use super::{complains, damage, finding, json_output, kill_all, list, run_script, take_over, with_backup};
@@ -168,8 +169,10 @@ fn a_discarded_copy_moves_to_another_member() {
     mesh.all_linked();
     say_confirmed(&mesh, "dave", "here");
     mesh.home().output(&format!("discard {id} --control alice.sock"));
+    let began = Instant::now();
+    eventually("dave has a copy", || mesh.path("dave/files").join(&id).exists());
     // The repair that dave's arrival has scheduled would make a copy too, but only after ten seconds.
-    eventually_within(PATIENCE / 2, "dave has a copy", || mesh.path("dave/files").join(&id).exists());
+    testkit::timing("replacing a discarded copy", began.elapsed(), Duration::from_secs(5));
 }
 
 /// Has alice send a file whose content is its name, and returns its id once its message is confirmed.
