@@ -247,20 +247,11 @@ impl Peer {
         self.stopped.load(Ordering::Relaxed)
     }
 
-    /// Its memory, in KiB, while it runs.
-    pub fn resident_kib(&self) -> Option<u64> {
-        self.status_kib("VmRSS:")
-    }
-
-    /// The part of that which it has allocated. Only this shows growth, because the kernel may drop the pages of the
-    /// program's code at any time, and read them again later.
+    /// The memory that it has allocated, in KiB, while it runs. That leaves out the program's code, whose pages the
+    /// kernel maps and drops as it sees fit.
     pub fn allocated_kib(&self) -> Option<u64> {
-        self.status_kib("RssAnon:")
-    }
-
-    fn status_kib(&self, field: &str) -> Option<u64> {
         let status = fs::read_to_string(format!("/proc/{}/status", self.process.pid())).ok()?;
-        let line = status.lines().find_map(|line| line.strip_prefix(field))?;
+        let line = status.lines().find_map(|line| line.strip_prefix("RssAnon:"))?;
         line.trim().trim_end_matches(" kB").parse().ok()
     }
 

@@ -21,8 +21,8 @@ const SECONDS: u64 = 2;
 /// The longest hold before a higher rank takes over (60 s), and the election around it.
 const HOLD: Duration = Duration::from_secs(65);
 
-/// More memory than a chatting peer could ever need.
-const MOST_KIB: u64 = 64 << 10;
+/// More memory than a chatting peer could ever need to allocate.
+const MOST_KIB: u64 = 24 << 10;
 
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
@@ -106,7 +106,7 @@ fn everyone_speaks(monkey: &mut Monkey, users: &Users) -> Vec<(Instant, String)>
 
 fn memory_is_bounded(monkey: &Monkey) {
     for peer in monkey.mesh.live() {
-        let kib = peer.resident_kib().unwrap_or(0);
+        let kib = peer.allocated_kib().unwrap_or(0);
         assert!(kib < MOST_KIB, "{} has {kib} KiB", peer.name());
     }
 }
