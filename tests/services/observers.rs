@@ -3,7 +3,7 @@
 use std::process::Command;
 
 use mesh_tests::places::eventually;
-use mesh_tests::{Cluster, Outcome, Process};
+use mesh_tests::{Cluster, Outcome, Process, doctor};
 use rustix::process::Signal;
 use serde_json::json;
 
@@ -53,7 +53,7 @@ fn a_voter_that_restarts_as_an_observer_is_told_how_to_give_up_its_seat() {
     let carol = trio.start(2, &["--observer"]);
     event(&carol, "ready");
     eventually("dave has the seat", || trio.status(2)["voter_names"] == json!(["alice", "bob", "dave"]));
-    eventually("all is well", || doctor().contains("looks healthy"));
+    eventually("all is well", || doctor::finds_nothing(&trio.ask(0, &["doctor"])));
 }
 
 #[test]

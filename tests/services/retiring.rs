@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use mesh_tests::doctor;
 use mesh_tests::http::attempt;
 use mesh_tests::places::eventually;
 use mesh_tests::ports;
@@ -175,7 +176,7 @@ fn await_chat(hosts: &Hosts, host: char) {
 }
 
 fn await_health(hosts: &Hosts, host: char) {
-    eventually("doctor passes", || hosts.run(host, "doctor --cluster").code == 0);
+    eventually("doctor passes", || doctor::passes(&hosts.run(host, "doctor --cluster")));
 }
 
 /// Shares a file of one line, and returns its id.

@@ -30,6 +30,7 @@ pub mod client;
 mod cluster;
 mod control;
 pub mod desktop;
+pub mod doctor;
 pub mod fates;
 pub mod firefox;
 mod heartbeats;

@@ -4,8 +4,8 @@
 
 use std::fs;
 
-use mesh_tests::Cluster;
 use mesh_tests::places::{eventually, say_confirmed, until_voters};
+use mesh_tests::{Cluster, doctor};
 use serde_json::{Value, json};
 
 #[test]
@@ -136,5 +136,5 @@ fn reports_loss(mesh: &Cluster, name: &str) -> bool {
 }
 
 fn await_health(mesh: &Cluster, name: &str) {
-    eventually("doctor passes", || mesh.run(name, &["doctor", "--cluster"]).code == 0);
+    eventually("doctor passes", || doctor::passes(&mesh.run(name, &["doctor", "--cluster"])));
 }

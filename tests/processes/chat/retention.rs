@@ -6,7 +6,7 @@ use std::fs;
 
 use mesh_tests::http::Visitor;
 use mesh_tests::places::{eventually, eventually_within, place_of, until_voters};
-use mesh_tests::{Cluster, Launch, PATIENCE, Peer, ports};
+use mesh_tests::{Cluster, Launch, PATIENCE, Peer, doctor, ports};
 use serde_json::json;
 
 use super::hosting::host_launch;
@@ -42,7 +42,7 @@ fn the_kept_messages_and_files_survive_the_replacement_of_every_host() {
         mesh.start(launch.with("--keep", "1h").with("--file-quota", "50MiB")).ready();
         // A rollout may wait for either check.
         eventually_within(2 * PATIENCE, "the new host is healthy", || {
-            Visitor::owner(mesh.peer(name)).get("/ready").status == 200 || mesh.run(name, &["doctor"]).code == 0
+            Visitor::owner(mesh.peer(name)).get("/ready").status == 200 || doctor::passes(&mesh.run(name, &["doctor"]))
         });
         assert!(mesh.path(name).join("files").join(file_of(&sent)).exists(), "{name} is healthy without the file");
     }

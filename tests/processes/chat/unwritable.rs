@@ -7,7 +7,7 @@ use std::process::Command;
 
 use mesh_tests::http::{Hook, Visitor, exchange};
 use mesh_tests::places::{eventually, history, place_of, until_voters};
-use mesh_tests::{Cluster, Outcome, Process, ports, program};
+use mesh_tests::{Cluster, Outcome, Process, doctor, ports, program};
 use serde_json::{Value, json};
 
 use super::hosting::host_launch;
@@ -128,7 +128,7 @@ fn the_doctor_reports_a_nearly_full_disk_before_a_write_fails() {
     let report = mesh.run("alice", &["doctor"]);
     assert!(report.code == 1 && report.stdout.concat().contains("free on the disk"), "{report:?}");
     fs::remove_file(&filler).unwrap();
-    assert_eq!(mesh.run("alice", &["doctor"]).code, 0);
+    assert!(doctor::passes(&mesh.run("alice", &["doctor"])));
 
     let status: Value = serde_json::from_str(&mesh.output("alice", &["status", "--json"])).unwrap();
     let mut command = mesh.home().node("--name bob --port 0 --json --control bob.sock --leader".split(' '));
@@ -176,7 +176,7 @@ fn start_on_a_small_disk(mesh: &Cluster, options: &str) -> (Process, String) {
     unshare.args(["--mount", "sh", "-ec", &script]).arg(program::node());
     let alice = Process::spawn("alice", &mut unshare);
     let filler = format!("/proc/{}/cwd/disk/filler", alice.line("with its process id", |_| true));
-    eventually("it is healthy", || mesh.run("alice", &["doctor"]).code == 0);
+    eventually("it is healthy", || doctor::passes(&mesh.run("alice", &["doctor"])));
     (alice, filler)
 }
 

@@ -7,7 +7,7 @@ use std::process::Command;
 use std::sync::Arc;
 
 use mesh_tests::places::eventually;
-use mesh_tests::{Home, Outcome, Process, http, ports};
+use mesh_tests::{Home, Outcome, Process, doctor, http, ports};
 
 #[test]
 fn the_file_of_init_works_from_another_directory_after_windows_has_saved_it() {
@@ -144,7 +144,7 @@ fn a_member_that_will_not_run_the_job_in_its_settings_says_so_and_so_does_doctor
         fs::write(home.path("ops.env"), settings + "FOLKMOOT_JOB=sleep 600").unwrap();
         let member = Process::spawn("alpha", &mut command(&home, start));
         for doctor in ["doctor --config ops.env", "doctor --cluster --config ops.env"] {
-            eventually("doctor finds no fault", || run(&home, doctor).code == 0);
+            eventually("doctor finds no fault", || doctor::passes(&run(&home, doctor)));
             assert_eq!(run(&home, doctor).stdout.concat().contains("FOLKMOOT_JOB"), is_unused, "{start}");
         }
         assert_eq!(member.stderr().concat().contains("FOLKMOOT_JOB"), is_unused, "{start}");

@@ -1,7 +1,7 @@
 //! `remove NAME --lost`, and what `doctor` says to laptops that wait for one.
 
 use mesh_tests::places::{eventually, place_of, until_voters};
-use mesh_tests::{Cluster, Peer};
+use mesh_tests::{Cluster, Peer, doctor};
 use serde_json::json;
 
 use super::{User, assert_says};
@@ -13,7 +13,7 @@ fn a_newcomer_gives_up_the_laptop_that_took_the_only_vote_home() {
     let invitation = mesh.start(cy.open(mesh.launch("cy")).switch("--new")).ready().text("invitation");
     mesh.start(ana.open(mesh.launch("ana")).with("--invite-file", ana.receive(&invitation))).ready();
     until_voters(&mesh, 2);
-    eventually("two laptops are healthy", || ana.run("doctor").code == 0);
+    eventually("two laptops are healthy", || doctor::passes(&ana.run("doctor")));
     assert!(mesh.peer("ana").ask(json!({"do": "person", "add": "gus"})).is("reply"));
     for (name, why) in [("cy", "is here"), ("ana", "itself"), ("gus", "guest"), ("nobody", "no absent member")] {
         assert_refused(mesh.peer("ana"), name, why);

@@ -3,7 +3,7 @@
 use std::fs;
 
 use mesh_tests::places::{eventually, history, place_of, until_voters};
-use mesh_tests::{Cluster, Launch, PATIENCE};
+use mesh_tests::{Cluster, Launch, PATIENCE, doctor};
 use rexpect::session::spawn_command;
 
 use super::{OFFLINE, User, assert_says, invited};
@@ -228,7 +228,7 @@ fn a_laptop_follows_its_restored_group_although_the_secret_is_the_same() {
     until_voters(&mesh, 2);
     mesh.peer("ana").kill();
     mesh.peer("ben").wait("no quorum", |event| event.is("quorum") && event["held"] == false);
-    eventually("doctor is content", || ben.run("doctor").code == 0);
+    eventually("doctor is content", || doctor::passes(&ben.run("doctor")));
 }
 
 #[test]

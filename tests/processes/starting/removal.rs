@@ -3,7 +3,7 @@
 use std::fs;
 
 use mesh_tests::places::{eventually, place_of};
-use mesh_tests::{Cluster, Event, Launch, Outcome, Peer};
+use mesh_tests::{Cluster, Event, Launch, Outcome, Peer, doctor};
 use serde_json::json;
 
 use super::{User, assert_says, invited};
@@ -57,7 +57,7 @@ fn earlier_invitations_admit_nobody_new_and_everybody_else_stays() {
     let people = eve.run("person list").stdout.concat();
     assert!(people.contains("gus") && !people.contains("lapsed"), "{people}");
     for user in [&ana, &ben, &dan, &eve] {
-        eventually("doctor is content", || user.run("doctor").code == 0);
+        eventually("doctor is content", || doctor::passes(&user.run("doctor")));
     }
 
     for name in ["eve", "dan", "ben", "ana"] {
@@ -159,7 +159,7 @@ fn a_member_whom_the_remover_did_not_know_is_named_on_both_sides_and_comes_back_
     assert_eq!(ben.run(&format!("allow {id}")).code, 0);
     mesh.peer("eve").hears("after");
     for user in [&ana, &ben, &eve] {
-        eventually("doctor is content", || user.run("doctor").code == 0);
+        eventually("doctor is content", || doctor::passes(&user.run("doctor")));
     }
 }
 

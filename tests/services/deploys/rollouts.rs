@@ -4,7 +4,7 @@ use std::fs;
 
 use folkmoot::Name;
 use mesh_tests::places::eventually;
-use mesh_tests::{Outcome, Process, Seed, ports, program};
+use mesh_tests::{Outcome, Process, Seed, doctor, ports, program};
 use rand::seq::{IndexedRandom as _, SliceRandom as _};
 use rand::{RngExt as _, rngs::SmallRng};
 use rustix::process::Signal;
@@ -90,7 +90,7 @@ fn a_visiting_member_shows_the_status_of_an_embedded_group_and_takes_over() {
         eventually(&format!("the quorum is {answer}"), || ask(&["status"]).stdout.iter().any(says_so));
     };
     quorum_is("yes");
-    eventually("doctor passes", || ask(&["doctor", "--cluster"]).code == 0);
+    eventually("doctor passes", || doctor::passes(&ask(&["doctor", "--cluster"])));
 
     // Two of the three are scaled away although there is no spare, and their disks go with them.
     let lost = platform.names().split_off(1);

@@ -1,6 +1,6 @@
 //! Alice and bob acknowledge a write while carol is down. Bob loses it, and comes back with carol alone.
 
-use mesh_tests::Process;
+use mesh_tests::{Process, doctor};
 use serde_json::json;
 
 use super::site::{ALL, Site, flip, spoil};
@@ -78,7 +78,7 @@ fn without_a_witness_the_divergence_is_reported_everywhere_until_one_side_starts
 
     site.wipe(&[0]);
     site.start(&[0]);
-    site.until("the finding ends", || ALL.iter().all(|at| site.trio.ask(*at, &["doctor"]).code == 0));
+    site.until("the finding ends", || ALL.iter().all(|at| doctor::passes(&site.trio.ask(*at, &["doctor"]))));
     site.until_all_read("x", "later");
 }
 

@@ -5,6 +5,7 @@ use std::pin::pin;
 use folkmoot::runtime::block_on;
 use folkmoot::{AppendError, Bytes};
 use futures::FutureExt as _;
+use mesh_tests::doctor;
 use serde_json::json;
 
 use super::site::{ALL, Site};
@@ -22,7 +23,7 @@ fn a_returning_voter_brings_its_chat_but_none_of_its_writes() {
     site.put(0, "y", "next");
     site.until_all_read("x", "latest");
     site.until("doctor advises of the writes", || site.finding(0, "withheld_writes") == json!(["alice"]));
-    site.until("that is only advice", || site.trio.ask(0, &["doctor"]).code == 0);
+    site.until("that is only advice", || doctor::passes(&site.trio.ask(0, &["doctor"])));
 
     site.kill(&[0]);
     site.start(&[0]);

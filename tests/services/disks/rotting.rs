@@ -3,8 +3,8 @@
 use std::fs;
 use std::process::Command;
 
-use mesh_tests::Process;
 use mesh_tests::places::eventually;
+use mesh_tests::{Process, doctor};
 use serde_json::json;
 
 use super::site::{ALL, Site, spoil};
@@ -32,7 +32,7 @@ fn two_rotten_voters_keep_the_quorum_and_start_over_one_after_the_other() {
     }
     site.until_all_read("x", "precious");
     site.until_all_read("y", "meanwhile");
-    site.until("all is well", || site.trio.ask(1, &["doctor"]).code == 0);
+    site.until("all is well", || doctor::passes(&site.trio.ask(1, &["doctor"])));
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! `doctor` mentions a set-up that will fail, without failing itself.
 
 use mesh_tests::places::eventually;
-use mesh_tests::{Outcome, Process};
+use mesh_tests::{Outcome, Process, doctor};
 
 use crate::preload;
 use crate::trio::Trio;
@@ -16,7 +16,7 @@ fn a_job_that_only_one_host_has_is_mentioned_until_a_second_has_it() {
 
     drop(bob);
     let _bob = trio.start_job(1, &[], &job);
-    until_advised(&trio, "no findings");
+    until_all_report(&trio, "nothing", doctor::finds_nothing);
 }
 
 #[test]
@@ -38,7 +38,7 @@ fn a_failed_run_is_mentioned_and_a_key_with_a_carriage_return_gets_a_warning() {
     };
     assert!(run("backup-1", "true").stderr.is_empty());
     assert!(run("backup-1\r", "true").stderr.concat().contains(r#"is not the key "backup-1""#));
-    until_advised(&trio, "no findings");
+    until_all_report(&trio, "nothing", doctor::finds_nothing);
 
     assert_eq!(run("backup-2", "false").code, 1);
     until_advised(&trio, "the run `backup-2` has failed at bob");
@@ -46,12 +46,16 @@ fn a_failed_run_is_mentioned_and_a_key_with_a_carriage_return_gets_a_warning() {
 
 /// Waits until `doctor --cluster` passes on every host, and prints this text.
 fn until_advised(trio: &Trio, text: &str) {
+    until_all_report(trio, text, |report| doctor::advises(report, text));
+}
+
+fn until_all_report(trio: &Trio, what: &str, is_so: impl Fn(&Outcome) -> bool) {
     for at in 0..3 {
-        eventually(text, || {
+        eventually(what, || {
             let outcome = trio.ask(at, &["doctor", "--cluster"]);
             // The harness shows this only if the test fails.
             println!("doctor at host {at} exits with {}: {:?}", outcome.code, outcome.stdout);
-            outcome.code == 0 && outcome.stdout.concat().contains(text)
+            is_so(&outcome)
         });
     }
 }

@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use mesh_tests::doctor;
 use mesh_tests::program;
 
 use super::servers::{FOUNDERS, Servers};
@@ -69,7 +70,7 @@ fn follow(page: &str, heading: &str, servers: &mut Servers) {
                     servers.launch(host, line);
                 } else {
                     // The guide says to repeat a command until the new members have caught up.
-                    servers.until(line, || servers.type_at(host, line).code == 0);
+                    servers.until(line, || doctor::passes(&servers.type_at(host, line)));
                 }
             }
         }
@@ -84,6 +85,6 @@ fn must_have_recovered(servers: &Servers) {
     }
     assert_eq!(servers.runs(), ["before", "after"]);
     for host in FOUNDERS {
-        servers.until("nothing is wrong", || servers.ask(host, "doctor --cluster").code == 0);
+        servers.until("nothing is wrong", || doctor::passes(&servers.ask(host, "doctor --cluster")));
     }
 }

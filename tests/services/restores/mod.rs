@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use mesh_tests::doctor;
 use mesh_tests::places::eventually;
 use rustix::process::Signal;
 use serde_json::json;
@@ -45,11 +46,11 @@ fn an_old_voter_is_kept_out_and_named_until_it_follows_the_advice() {
 #[test]
 fn an_application_host_that_is_locked_out_fails_the_cluster_until_it_is_let_in() {
     let mut hosts = restored_beside_an_observer();
-    assert_eq!(hosts.run('a', "doctor").code, 0);
+    assert!(doctor::passes(&hosts.run('a', "doctor")));
     hosts.wipe("o");
     assert_eq!(hosts.run('a', "doctor --cluster").code, 1);
     start_observer(&mut hosts);
-    eventually("doctor passes", || hosts.run('a', "doctor --cluster").code == 0);
+    eventually("doctor passes", || doctor::passes(&hosts.run('a', "doctor --cluster")));
 }
 
 #[test]
@@ -60,7 +61,7 @@ fn a_member_that_is_locked_out_can_be_removed_although_the_backup_does_not_know_
         assert!(hosts.succeed('a', "doctor").contains(&format!("`folkmoot remove {id}`")));
         hosts.succeed('a', &format!("remove {}", if is_by_id { &id } else { "o" }));
         assert_eq!(hosts.ask('a', "status")["barred"][0]["id"], id);
-        eventually("doctor passes", || hosts.run('a', "doctor --cluster").code == 0);
+        eventually("doctor passes", || doctor::passes(&hosts.run('a', "doctor --cluster")));
     }
 }
 
@@ -70,7 +71,7 @@ fn a_restored_host_without_a_quorum_does_not_fail_the_doctor_of_production() {
     hosts.restore('x', "backup.db");
     hosts.start("x", "a");
     hosts.finding('a', "foreign_members");
-    eventually("doctor passes", || hosts.run('a', "doctor --cluster").code == 0);
+    eventually("doctor passes", || doctor::passes(&hosts.run('a', "doctor --cluster")));
 }
 
 #[test]
