@@ -68,7 +68,9 @@ fn a_record_after_a_restart_is_applied_although_a_clock_that_was_ahead_has_raise
     }
     let disk = Durable { decided: entries.len() as u64, entries: entries.into(), ..Durable::default() };
     let session = record(2, 0).id.session;
-    let mut restarted = History::restore((0, session), Limits::default(), LogConfig::default(), disk, 0, start());
+    // The pool looks at all its sessions whenever it forgets one, so a pool of the usual size would make this slow.
+    let limits = Limits { sessions: 8, ..Limits::default() };
+    let mut restarted = History::restore((0, session), limits, LogConfig::default(), disk, 0, start());
     assert_eq!(restarted.log().applied().floor(), ahead.lamport);
     let record = say(&mut restarted, TODAY);
     assert_eq!(restarted.log().applied().verdict(&record), Verdict::Applied);
