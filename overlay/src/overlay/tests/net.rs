@@ -126,18 +126,18 @@ impl Net {
     }
 
     fn drain(&mut self, at: PeerId) {
-        let living: BTreeSet<_> = self.peers.keys().copied().collect();
         let Some(peer) = self.peers.get_mut(&at) else { return };
-        while let Some((to, message)) = peer.poll_transmit() {
+        let transmits: Vec<_> = std::iter::from_fn(|| peer.poll_transmit()).collect();
+        self.events.entry(at).or_default().extend(std::iter::from_fn(|| peer.poll_event()));
+        for (to, message) in transmits {
             for to in to {
-                self.count += usize::from(living.contains(&to));
+                self.count += usize::from(self.peers.contains_key(&to));
                 // If the sender has not noticed that a link broke, the message is lost.
                 if self.links.contains(&(at.min(to), at.max(to))) {
                     self.queues.entry((at, to)).or_default().push_back(Sent::Links(message.clone()));
                 }
             }
         }
-        self.events.entry(at).or_default().extend(std::iter::from_fn(|| peer.poll_event()));
     }
 
     pub(super) fn busy(&self) -> Vec<(PeerId, PeerId)> {
@@ -169,7 +169,7 @@ impl Net {
     /// Delivers all messages, and those that follow from them.
     pub(super) fn settle(&mut self) {
         for _ in 0..5 {
-            while let Some((from, to)) = self.busy().first().copied() {
+            while let Some((&(from, to), _)) = self.queues.iter().find(|(_, queue)| !queue.is_empty()) {
                 self.deliver(from, to);
             }
             self.pass(Duration::from_secs(1));
