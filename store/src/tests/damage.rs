@@ -199,20 +199,26 @@ fn damage_found_while_running_is_told_and_the_next_start_is_a_new_peer() {
     assert_ne!(Store::open(directory.path()).unwrap().found.identity.id(), id);
 }
 
-proptest! {
-    #![proptest_config(ProptestConfig { cases: 128, ..ProptestConfig::default() })]
-
-    /// A flipped byte may hit an unused place, or cause an error. It never changes a value that the store returns.
-    #[test]
-    fn no_flipped_byte_comes_back_as_something_that_was_written(at: usize, with in 1..=u8::MAX) {
+/// A flipped byte may hit an unused place, or cause an error. It never changes a value that the store returns.
+#[test]
+fn no_flipped_byte_comes_back_as_something_that_was_written() {
+    let original = tempfile::tempdir().unwrap();
+    filled(original.path());
+    let sound = contents(original.path()).unwrap();
+    let fresh_copy = || {
         let directory = tempfile::tempdir().unwrap();
-        filled(directory.path());
-        let sound = contents(directory.path()).unwrap();
+        copy(original.path(), directory.path());
+        directory
+    };
+    assert_eq!(contents(fresh_copy().path()).unwrap(), sound, "only the flip may make a copy fail");
+
+    proptest!(ProptestConfig::with_cases(128), |(at in any::<usize>(), with in 1..=u8::MAX)| {
+        let directory = fresh_copy();
         flip(&directory.path().join("history.db"), at, with);
         if let Ok(found) = contents(directory.path()) {
-            prop_assert_eq!(found, sound);
+            prop_assert_eq!(&found, &sound);
         }
-    }
+    });
 }
 
 /// Returns the whole content of a store without the number of the run, or the error.

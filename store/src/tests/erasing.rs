@@ -47,10 +47,15 @@ fn after_a_crash_at_any_step_the_store_is_sound_and_the_next_run_finishes() {
     });
     assert!(images.len() >= 5);
 
+    // Each store waits a while before it cleans its files, so all begin before the first is checked.
+    let mut stores = Vec::new();
     for image in &images {
         let opened = Store::open(image.path()).unwrap();
         assert_sound(&opened.store);
         erase(&opened, &retracting(&secrets), || ());
+        stores.push(opened);
+    }
+    for (image, opened) in images.iter().zip(stores) {
         until_clean(image.path());
         assert_eq!(hashes(&entries(&opened.store, 0)), expected);
         assert_eq!(texts(&search(&opened.store, "ordinary 139", 10).unwrap()), ["ordinary 139"]);
