@@ -18,9 +18,6 @@ use super::recording::Recorded;
 use super::rooms::{check_further_edit, check_rooms};
 use super::stores::assert_has;
 
-/// The two ways to restore a backup: by hand, and with `folkmoot restore`.
-const RESTORES: [fn(&str, Option<u64>) -> Recorded; 2] = [Recorded::restore, Recorded::restore_by_command];
-
 #[test]
 fn a_chat_of_0_1_1_opens_whole() {
     check_group(&mut Recorded::open("0.1.1/chat", None));
@@ -35,9 +32,18 @@ fn fixed_voters_of_0_1_1_open_whole() {
 
 #[test]
 fn a_backup_of_0_1_1_restores_the_history() {
-    for restore in RESTORES {
-        check_history(&mut restore("0.1.1/chat", None));
-    }
+    check_history(&mut Recorded::restore("0.1.1/chat", None));
+}
+
+/// `folkmoot restore` only checks and copies a backup, so one recording is enough for the other way.
+#[test]
+fn a_backup_that_is_copied_by_hand_opens_whole_too() {
+    let mut restored = Recorded::restore_by_hand("0.1.4/voters-3", Some(3));
+    check_lapsed_accounts(&restored);
+    check_files(&restored);
+    check_history(&mut restored);
+    check_runs(&restored);
+    check_keyspace(&restored);
 }
 
 #[test]
@@ -71,9 +77,7 @@ fn fixed_voters_of_0_1_2_at_level_2_and_their_backup_open_whole() {
 #[test]
 fn a_keyspace_snapshot_of_0_1_2_and_its_backup_open_whole() {
     check_keyspace(&Recorded::open("0.1.2/keyspace", Some(2)));
-    for restore in RESTORES {
-        check_keyspace(&restore("0.1.2/keyspace", Some(2)));
-    }
+    check_keyspace(&Recorded::restore("0.1.2/keyspace", Some(2)));
 }
 
 #[test]
@@ -140,7 +144,7 @@ fn state_snapshots_of_0_1_4_and_their_backups_open_whole_at_every_level() {
 
 /// Checks a keyspace at level 3, half of whose keys and runs are only in a snapshot.
 fn check_keyspace_recording(name: &str) {
-    for start in [Recorded::open, Recorded::restore, Recorded::restore_by_command] {
+    for start in [Recorded::open, Recorded::restore] {
         let recorded = start(name, Some(3));
         check_runs(&recorded);
         check_keyspace(&recorded);
@@ -168,13 +172,11 @@ fn check_recording_with_rooms(name: &str, level: Option<u64>) {
     check_further_edit(&recorded);
     drop(recorded);
 
-    for restore in RESTORES {
-        let mut restored = restore(name, level);
-        check_lapsed_accounts(&restored);
-        check_files(&restored);
-        check_history(&mut restored);
-        check_common(&restored);
-    }
+    let mut restored = Recorded::restore(name, level);
+    check_lapsed_accounts(&restored);
+    check_files(&restored);
+    check_history(&mut restored);
+    check_common(&restored);
 }
 
 /// Checks a group's data directory and its backup, and makes `further` checks on both.
@@ -185,11 +187,9 @@ fn check_directory_and_backup(name: &str, level: Option<u64>, further: fn(&Recor
     drop(recorded);
 
     // A backup has no identity, files, guests or private messages.
-    for restore in RESTORES {
-        let mut restored = restore(name, level);
-        check_history(&mut restored);
-        further(&restored);
-    }
+    let mut restored = Recorded::restore(name, level);
+    check_history(&mut restored);
+    further(&restored);
 }
 
 /// Checks what every release since 0.1.1 keeps in a data directory.
@@ -310,12 +310,11 @@ fn check_keyspace(recorded: &Recorded) {
 fn check_state_recording(release: &str, level: u64) {
     let name = format!("{release}/state-{level}");
     check_state(&name, "alice");
-    check_state(&name, "backup");
     check_state(&name, "restored");
     check_once_key(&Recorded::open(&name, Some(level)));
 }
 
-/// `examples/kv` reads one value from the snapshot and one from the log, in `alice`, `backup` or `restored`.
+/// `examples/kv` reads one value from the snapshot and one from the log, in `alice` or `restored`.
 fn check_state(name: &str, directory: &str) {
     let recorded = Recorded::copy(name);
     if directory == "restored" {

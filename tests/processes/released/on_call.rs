@@ -15,7 +15,7 @@ const ON_CALL: [&str; 2] = ["0.1.4/on-call", "0.1.5/on-call"];
 
 #[test]
 fn the_alerts_of_0_1_4_keep_their_takers_and_are_resolved_by_their_senders() {
-    for start in [Recorded::open, Recorded::restore_by_command] {
+    for start in [Recorded::open, Recorded::restore] {
         let recorded = start("0.1.4/on-call", Some(3));
         assert_has(&json!(history(recorded.alice())), &recorded.expected["history"]);
         assert_has(&alerts(&recorded), &recorded.expected["alerts"]);
@@ -30,7 +30,7 @@ fn the_alerts_of_0_1_4_keep_their_takers_and_are_resolved_by_their_senders() {
 
 #[test]
 fn the_alerts_of_0_1_5_keep_their_parts_and_starts_and_are_resolved_by_their_senders() {
-    for start in [Recorded::open, Recorded::restore_by_command] {
+    for start in [Recorded::open, Recorded::restore] {
         let recorded = start("0.1.5/on-call", Some(3));
         assert_has(&json!(history(recorded.alice())), &recorded.expected["history"]);
         assert_has(&alerts(&recorded), &recorded.expected["alerts"]);
@@ -45,7 +45,7 @@ fn the_alerts_of_0_1_5_keep_their_parts_and_starts_and_are_resolved_by_their_sen
 
 #[test]
 fn the_alerts_of_0_1_6_keep_their_takers_and_end_when_they_are_resolved() {
-    for start in [Recorded::open, Recorded::restore_by_command] {
+    for start in [Recorded::open, Recorded::restore] {
         let recorded = start("0.1.6/senders", Some(3));
         assert_has(&json!(history(recorded.alice())), &recorded.expected["history"]);
         assert_has(&alerts(&recorded), &recorded.expected["alerts"]);

@@ -38,12 +38,12 @@ impl Recorded {
     }
 
     /// Starts a new alice on a copy of the backup, and has her take over from the recorded one.
-    pub(super) fn restore(name: &str, level: Option<u64>) -> Self {
+    pub(super) fn restore_by_hand(name: &str, level: Option<u64>) -> Self {
         Self::copy(name).take_over("backup", level)
     }
 
     /// Does the same through `folkmoot restore`, with the shared files if the backup has any.
-    pub(super) fn restore_by_command(name: &str, level: Option<u64>) -> Self {
+    pub(super) fn restore(name: &str, level: Option<u64>) -> Self {
         let recorded = Self::copy(name);
         recorded.run_restore();
         recorded.take_over("restored", level)
