@@ -4,10 +4,10 @@
 
 use std::fs;
 
-use mesh_tests::Cluster;
 use mesh_tests::client::{Client, MESSAGE};
 use mesh_tests::http::Visitor;
 use mesh_tests::places::{eventually, history, place_of};
+use mesh_tests::{Cluster, side_by_side};
 use serde_json::json;
 
 use super::hosting::{admit_guest, host_launch, start_hosts, until_files};
@@ -58,9 +58,9 @@ fn removing_a_guest_frees_their_files_everywhere_unless_another_message_brings_t
 
 #[test]
 fn a_sender_is_told_when_the_account_that_a_message_waits_for_has_ended() {
-    let mut mesh = Cluster::durable(&[]);
-    mesh.start(host_launch(&mesh, "alice")).ready();
-    for (name, lapses_first) in [("eli", false), ("zoe", true)] {
+    side_by_side([("eli", false), ("zoe", true)], |(name, lapses_first)| {
+        let mut mesh = Cluster::durable(&[]);
+        mesh.start(host_launch(&mesh, "alice")).ready();
         mesh.output("alice", &["person", "add", name]);
         assert!(mesh.output("alice", &["msg", "--keep", name, "call me"]).contains("waiting"));
         if lapses_first {
@@ -68,7 +68,7 @@ fn a_sender_is_told_when_the_account_that_a_message_waits_for_has_ended() {
         }
         mesh.output("alice", &["person", "remove", name]);
         mesh.peer("alice").wait(name, |event| event.is("kept") && event["to"] == name && event["state"] == "expired");
-    }
+    });
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
-use mesh_tests::{Cluster, PATIENCE, Peer};
+use mesh_tests::{Cluster, PATIENCE, Peer, side_by_side};
 
 /// The default `--timeout`, the 300 ms after it in which a hung leader is replaced, and what a busy machine adds.
 const REPLACED: Duration = Duration::from_millis(1_000 + 300 + 1_000);
@@ -52,17 +52,18 @@ fn a_leader_that_hung_for_a_moment_leads_again_after_its_hold() {
 
 #[test]
 fn a_member_that_resumes_does_not_report_healthy_peers_as_gone() {
-    let mesh = Cluster::of(["alice", "bob", "carol"]);
-    let carol = mesh.peer("carol");
-    for round in 0..3 {
+    // After the pause her timers race with the news of her links, so one try would prove little.
+    side_by_side(0..3, |_| {
+        let mesh = Cluster::of(["alice", "bob", "carol"]);
+        let carol = mesh.peer("carol");
         carol.stop();
         // The length of the pause is the input here.
         thread::sleep(Duration::from_secs(3));
         carol.resume();
         mesh.agree();
-        mesh.say_to_all("alice", &format!("round {round}"));
-    }
-    assert_eq!(carol.count(|event| event.is("left")), 0);
+        mesh.say_to_all("alice", "welcome back");
+        assert_eq!(carol.count(|event| event.is("left")), 0);
+    });
 }
 
 #[test]

@@ -5,10 +5,10 @@ use std::time::Duration;
 use std::{env, thread};
 
 use mesh_tests::places::{place_of, say_confirmed, until_voters};
-use mesh_tests::{Peer, Seed, votes};
-use rand::RngExt as _;
+use mesh_tests::{Peer, Seed, side_by_side, votes};
 use rand::rngs::SmallRng;
 use rand::seq::{IndexedRandom as _, SliceRandom as _};
+use rand::{RngExt as _, SeedableRng as _};
 use serde_json::json;
 
 use super::{Machine, NAMES, is_healed};
@@ -20,9 +20,14 @@ fn random_kills_leave_a_whole_group_and_an_unchanged_past() {
     let seed = Seed::from_env("KILL_SEED");
     println!("to replay: KILL_SEED={}", seed.number());
     let mut dice = seed.generator();
-    for round in 0..number("KILL_ROUNDS", 4) {
-        // Any four rounds have each number of victims.
-        play_round(4 - round as usize % 4, Duration::from_secs(1) / number("KILL_RATE", 5), &mut dice);
+    let between_messages = Duration::from_secs(1) / number("KILL_RATE", 5);
+    let rounds: Vec<_> = (0..number("KILL_ROUNDS", 4) as usize).map(|round| (round, dice.random())).collect();
+    // A round mostly waits, but more than two groups of five would crowd out the other tests.
+    for pair in rounds.chunks(2) {
+        side_by_side(pair, |&(round, seed)| {
+            // Any four rounds have each number of victims.
+            play_round(4 - round % 4, between_messages, &mut SmallRng::seed_from_u64(seed));
+        });
     }
 }
 

@@ -3,7 +3,7 @@
 use std::fs;
 
 use mesh_tests::places::eventually;
-use mesh_tests::{PATIENCE, Process, program};
+use mesh_tests::{PATIENCE, Process, program, side_by_side};
 use rustix::process::{Pid, Signal, kill_process_group};
 
 use super::solo;
@@ -23,9 +23,6 @@ const FAMILY: &str = "sh counter child & setsid sh counter detached & exec sh co
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn one_sigterm_reaches_every_process_once() {
-    let trio = Trio::new();
-    let _alice = solo(&trio, &[]);
-    fs::write(trio.path("counter"), COUNTER).unwrap();
     let a = "lock a --stop-after 9";
     let b = "lock b --stop-after 9";
     let nestings = [
@@ -36,7 +33,10 @@ fn one_sigterm_reaches_every_process_once() {
         &[a, "run --once 4"],
         &["run --once 5", a],
     ];
-    for (nth, nesting) in nestings.into_iter().enumerate() {
+    side_by_side(nestings.into_iter().enumerate(), |(nth, nesting)| {
+        let trio = Trio::new();
+        let _alice = solo(&trio, &[]);
+        fs::write(trio.path("counter"), COUNTER).unwrap();
         let mut command = trio.home.command("setsid");
         for wrapper in nesting {
             command.arg(program::node()).args(wrapper.split(' ')).args(["--control", "alice.sock", "--"]);
@@ -52,7 +52,7 @@ fn one_sigterm_reaches_every_process_once() {
         eventually("all have ended", || count("done") == 3);
         assert_eq!(count("term"), 3, "{nesting:?}: {:?}", outer.stdout());
         outer.exit_code();
-    }
+    });
 }
 
 #[test]
