@@ -21,6 +21,8 @@ fn the_file_of_init_works_from_another_directory_after_windows_has_saved_it() {
     assert!(early.code == 4 && early.stderr.concat().contains("--config"), "{early:?}");
     let file = home.path("etc/ops.env");
     let written = fs::read_to_string(&file).unwrap().replace("0.0.0.0", "127.0.0.1");
+    // A sole founder that has a `--leader` would first listen for spares.
+    let written = written.replace("FOLKMOOT_LEADER=", "# FOLKMOOT_LEADER=");
     let saved = format!("\u{feff}FOLKMOOT_LOG_DIR=\"my logs\"\n{written}").replace('\n', "\r\n");
     for bytes in [saved.clone().into_bytes(), saved.encode_utf16().flat_map(u16::to_le_bytes).collect()] {
         fs::write(&file, bytes).unwrap();
