@@ -1,4 +1,9 @@
 //! When a health check runs, and the verdict that its results add up to.
+//!
+//! The operator can give two checks: one of whether the host is fit to lead, and one of whether the running job is
+//! well. Suppose that a job serves HTTP and hangs. Its process lives, so only its check shows the trouble. [`Check`]
+//! asks the driver for a run at each interval, and three failures in a row make the verdict. A job needs time to start,
+//! so its failures do not count until it has passed once or its start period is over.
 
 use std::time::{Duration, Instant};
 

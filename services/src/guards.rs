@@ -1,4 +1,9 @@
 //! The application's guards of the lease: when they begin, how long they last, and when the last one is gone.
+//!
+//! A guard is a program's permission to do what only the leader may do. Suppose that a program at host a asks for one.
+//! It gets the guard once a holds the lease, and each renewal of the lease moves the guard's end. If a loses its
+//! quorum, the guard ends, but the program may still be stopping its work. So the guards of each ballot are counted
+//! until they are dropped, and the group is told when the last one is gone.
 
 use std::collections::BTreeMap;
 
@@ -9,6 +14,7 @@ use tracing::info;
 
 use crate::output::{Outbox, Output, ServiceAction};
 
+/// The guards that the application has asked for or still has, and what it has been told about the lease.
 #[derive(Clone, Debug, Default)]
 pub struct Guards {
     /// The lease as the application knows it.
@@ -23,15 +29,19 @@ pub struct Guards {
 /// Whether the lease of a guard still holds at the time when the application drops the guard.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum LeaseState {
+    /// The member still holds the lease under the guard's ballot.
     Current,
+    /// That lease is over, although the member may hold a later one.
     Ended,
 }
 
 impl Guards {
+    /// Notes whether the application waits for a guard. A poll issues one as soon as the member holds the lease.
     pub fn set_requested(&mut self, is_requested: bool) {
         self.is_requested = is_requested;
     }
 
+    /// Notes that the application has dropped one guard of this ballot, and tells the group if that was the last.
     pub fn handle_dropped(&mut self, ballot: Ballot<PeerId>, group: &mut Group, outbox: &mut Outbox, now: Now) {
         let Some(count) = self.issued.get_mut(&ballot) else { return };
         *count -= 1;

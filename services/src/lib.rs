@@ -14,6 +14,15 @@
 //! - **Replicated state:** [`state`] feeds the log to a state machine, and [`machine`] chooses the group's.
 //!   `group_commit` gathers writes into batches, and [`read_barrier`] proves that a member has all that was confirmed.
 //! - **Keys and locks:** [`keyspace`] is the state machine of `--locks`, and [`locks`] a member's part in it.
+//!
+//! # Terms
+//!
+//! These words have a meaning of their own throughout the crate. `docs/glossary.md` has those that users see.
+//!
+//! - *Work* is what only the leader may do: a job under `run --on-leader`, or a program that holds or waits for a
+//!   *guard*, which is its handle on the leader's lease.
+//! - The *level* is the version of the rules by which all members of a group with fixed voters read the log.
+//! - A *takeover* lets the group go on without lost voters. It forks the replicated log, and so begins a new *history*.
 
 mod check;
 mod group_commit;

@@ -1,4 +1,8 @@
 //! The choice of the group's state machine: the leader names it once all voters agree, and a member with another leaves.
+//!
+//! A group has one state machine: a program's own, or the keyspace of `--locks`. Members announce which they run. When
+//! all voters have `--locks`, for example, the leader appends a *note* that names the keyspace. A member that comes
+//! later with a program's machine is then told to stop.
 
 use group::service::{Level, Machine};
 use group::{Group, Name, Now};
@@ -9,6 +13,7 @@ use crate::output::response::LockError;
 use crate::output::{Outbox, Output};
 use crate::work::Work;
 
+/// One member's part in choosing the group's state machine.
 #[derive(Clone, Debug)]
 pub struct Choice {
     /// This member's machine, until it has been refused.
@@ -18,6 +23,7 @@ pub struct Choice {
 }
 
 impl Choice {
+    /// Starts with the machine that this member runs, if it has one.
     pub fn new(own: Option<Machine>) -> Self {
         Self { own, noted_under: None }
     }

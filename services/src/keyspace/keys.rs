@@ -1,4 +1,9 @@
 //! The keys, with the record of changes by which a late write is recognised.
+//!
+//! Suppose that Ana's write at host a times out, and that Ben then writes the same key at b. If the log confirms Ana's
+//! entry after all, it must not overwrite Ben's value. So each key remembers the index and author of its last change,
+//! and a write that has not seen another author's change is stale. A deleted key has no item to remember that, so a
+//! write to a missing key is compared with the latest deletions of any key.
 
 use std::collections::BTreeMap;
 use std::io::{self, Read, Write};

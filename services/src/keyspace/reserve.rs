@@ -3,8 +3,7 @@
 //! At level 3 this decides the outcome of commands, so changing it needs a new level.
 //!
 //! For example, locks and Consul sessions are two *kinds* of *user* of one limit, and a lock that very many wait for
-//! must not shut out locks with other *names*. A *level* is the version of the rules that all members of a group with
-//! fixed voters follow.
+//! must not shut out locks with other *names*.
 
 /// The room above a limit. Each kind of user is sure of as much again, in case another kind takes that too.
 const RESERVE: usize = 128;

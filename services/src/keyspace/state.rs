@@ -1,4 +1,8 @@
 //! The whole state, and the effect of each command on it.
+//!
+//! Every member applies the same commands to its own [`Keyspace`], so an outcome may depend only on the state and the
+//! log entry. Time enters only as a command: when a session is not renewed, for example, the leader logs a
+//! [`Command::Timeout`], and every member ends that session at the same index.
 
 use std::io::{self, Read, Write};
 use std::sync::Arc;

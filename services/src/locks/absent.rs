@@ -1,19 +1,19 @@
 //! Keeps a named lock from going to a waiter that is gone.
 //!
-//! When a holder's *session*, its place in the lock's queue, is removed, the next session gets the lock. Nobody else
-//! can tell whether its work has begun, so if its caller is gone, the lock is blocked until that session has expired.
-//! Such a waiter is therefore *withdrawn* before its turn comes. Suppose that Ben waits at host b for Ana's lock:
+//! When a holder's session is removed, the next session in the lock's queue gets the lock. Nobody else can tell whether
+//! its work has begun, so if its caller is gone, the lock is blocked until that session has expired. Such a waiter is
+//! therefore *withdrawn* before its turn comes. Suppose that Ben waits at host b for Ana's lock:
 //!
 //! - If b is out of reach when Ana's hold ends, the member that logs that end withdraws Ben first.
 //! - If b's member leaves, it withdraws Ben itself.
-//! - If it is killed and comes back, Ben's session is an *orphan*, which no caller uses. The new *run*, or process, of
-//!   the member withdraws it.
+//! - If it is killed and comes back, Ben's session is an *orphan*, which no caller uses. The member's new process
+//!   withdraws it.
 //!
 //! A withdrawal does nothing to a session that has got the lock meanwhile, so a wrong guess is safe. If b was only cut
 //! off, it finds that Ben's session is void, and queues him again.
 //!
-//! From *level* 4 on, which is the fourth version of the group's rules, a withdrawn session keeps its place until it
-//! expires, and b's next caller of that lock takes the place over. So a restart of b does not cost Ben his turn.
+//! From level 4 of the group's rules on, a withdrawn session keeps its place until it expires, and b's next caller of
+//! that lock takes the place over. So a restart of b does not cost Ben his turn.
 
 use group::Group;
 use group::service::Level;

@@ -1,17 +1,15 @@
 //! What the parts of the lock layer share during one poll: the keyspace, the group, the outbox and the time.
 //!
-//! The *keyspace* is the replicated state of keys, sessions and locks, and each member has a copy. Reads, writes, holds
-//! and timers all have the same questions about that copy, which [`Context`] answers:
+//! Each member has a copy of the replicated keys, sessions and locks. Reads, writes, holds and timers all have the same
+//! questions about that copy, which [`Context`] answers:
 //!
 //! - **Is it recent enough?** If Ana has written a key at host a, Ben's read at b must see that. So the read waits for
 //!   a [`Barrier`].
-//! - **Is a fencing token of the present history?** A *takeover* is a person's decision to go on without lost voters,
-//!   and begins a new *history* (a `HistoryId`). A lock's token is a `Ballot` whose `history_id` names the history of
-//!   the grant, and whose `round` is the log index of the grant.
+//! - **Is a fencing token of the present history?** When the group goes on without lost voters, it begins a new
+//!   history. A lock's token is a `Ballot` whose `history_id` names the history of the grant, and whose `round` is the
+//!   log index of the grant.
 //!
-//! The context also collects when the member must poll again, so the parts keep no timers of their own. A *poll* is one
-//! turn in which the member acts on its inputs. It does no I/O, and leaves its outputs in the *outbox*. A *hold* is one
-//! caller's request for a named lock.
+//! The context also collects when the member must poll again, so the parts keep no timers of their own.
 
 use std::time::{Duration, Instant};
 

@@ -1,10 +1,10 @@
-//! Makes the id of a *session*, which is one caller's place in the queue of a lock. The id is also the secret *handle*
+//! Makes the id of a session, which is one caller's place in the queue of a lock. The id is also the secret *handle*
 //! with which the holder resumes the lock after a restart of its member.
 //!
-//! A *takeover* is a person's decision to go on without lost voters. It begins a new *history*, or replicated log,
-//! while the old one may go on elsewhere for a time. Suppose that Ana waits for a lock when that happens. Her session
-//! is then in the queue of both histories, and each can grant it the lock, with different fencing tokens. If she got
-//! the old history's token, she must not resume the lock in the new history as if nothing had happened.
+//! When the group goes on without lost voters, that takeover begins a new history of the log, while the old one may go
+//! on elsewhere for a time. Suppose that Ana waits for a lock when that happens. Her session is then in the queue of
+//! both histories, and each can grant it the lock, with different fencing tokens. If she got the old history's token,
+//! she must not resume the lock in the new history as if nothing had happened.
 //!
 //! She shows only her handle, so the handle has to say in which history it was made. Its 16 bytes are therefore 12
 //! random ones, and a checksum of those and of the number of takeovers so far.

@@ -3,19 +3,19 @@
 //! Suppose that a script on host a asks for the lock `mail`. Its request becomes a *hold*, which goes through these
 //! steps. The caller hears of each through a [`LockEvent`] with the number of its request.
 //!
-//! 1. The hold appends a `Lock` command to the replicated log. That creates a *session* in the lock's queue, which ends
+//! 1. The hold appends a `Lock` command to the replicated log. That creates a session in the lock's queue, which ends
 //!    unless it is renewed within its time to live (TTL).
 //! 2. A [`Ticket`] follows that session, renews it, and says when the lock is granted or lost. If the session ends
 //!    while the caller still waits, the hold takes another ticket.
 //! 3. Once the script's work has stopped, it releases the lock, and an `Unlock` command ends the session. If the work
 //!    may still be running, the hold is *abandoned* instead, and the session is left to expire.
 //!
-//! If a's member restarts meanwhile, it forgets its holds, but the session lives on in the *keyspace*, the replicated
-//! state of keys, sessions and locks, of which each member has a copy. The script can then *resume* the hold by showing
-//! its *handle*, which is the session's id. See decision 33 in `docs/decisions`.
+//! If a's member restarts meanwhile, it forgets its holds, but the session lives on in the replicated keyspace. The
+//! script can then *resume* the hold by showing its *handle*, which is the session's id. See decision 33 in
+//! `docs/decisions`.
 //!
-//! A *run* is one process of a member. A *takeover* is a person's decision to go on without lost voters. It begins a
-//! new *history*, or replicated log, and a fencing token names the history in which it was granted.
+//! A fencing token names the history in which it was granted. That matters when the group goes on without lost voters,
+//! because such a takeover begins a new history.
 
 use std::collections::BTreeMap;
 use std::time::Instant;

@@ -1,15 +1,15 @@
-//! A member's part in the [`keyspace`]: its clients' requests, its named locks, and the timers if it leads.
+//! A member's part in [the keyspace](crate::keyspace): its clients' requests, its named locks, and the timers if it
+//! leads.
 //!
-//! The *keyspace* holds the keys, sessions and locks of a group with `--locks`. Each member has a copy, and applies the
+//! The keyspace holds the keys, sessions and locks of a group with `--locks`. Each member has a copy, and applies the
 //! same commands from the log to it. It is replicated, saved and fetched like a program's state machine. But applying
 //! never blocks, so the member does that itself, and the simulator runs every decision that depends on it.
 //!
 //! Suppose that a script on host b asks for the lock `mail`, while a leads. b logs a command that creates a *session*,
 //! the script's place in that lock's queue. The first session in the queue holds the lock. It ends unless it is renewed
-//! within its *time to live* (TTL), so b keeps sending renewals to a, which runs a timer for each session.
+//! within its time to live (TTL), so b keeps sending renewals to a, which runs a timer for each session.
 //!
-//! A *client* is a user of the Consul API, whose sessions hold keys. A *run* is one process of a member. The member
-//! does no I/O itself, and leaves that to its *driver*.
+//! A *client* is a user of the Consul API, whose sessions hold keys. A *run* is one process of a member.
 //!
 //! | module | job |
 //! | --- | --- |
@@ -25,8 +25,8 @@
 //! which is later, and adds a margin for the drift of clocks. So the holder stops before that leader ends its session.
 //!
 //! A new leader logs `Watch`, its claim to the timers, before it starts any. The old one answers a renewal only after a
-//! *read barrier*, a wait for all that is confirmed anywhere, has shown that no successor had done so when the renewal
-//! arrived. So a successor's timers begin later too.
+//! read barrier has shown that no successor had done so when the renewal arrived. So a successor's timers begin later
+//! too.
 //!
 //! None of this depends on the holder's member, so a holder can resume its session after that has restarted. A
 //! revocation only makes the leader refuse further renewals, and moves no timer.
@@ -119,6 +119,7 @@ pub struct Locks {
     reads: Reads,
     renewals: Renewals,
     revocations: Revocations,
+    /// The named locks that this member's callers hold or wait for.
     pub holds: Holds,
     timers: Timers,
     /// True if the keyspace has been up to date since the member last fell behind or lost its quorum.
@@ -285,10 +286,12 @@ impl Locks {
         has_applied && group.readiness(now).is_ok()
     }
 
+    /// Returns the earliest time at which a part has asked to be polled again.
     pub fn poll_timeout(&self) -> Option<Instant> {
         self.wake_at
     }
 
+    /// Returns this member's copy of the keyspace, which may be stale.
     pub fn image(&self) -> &Image {
         &self.image
     }
@@ -299,15 +302,14 @@ impl Locks {
         let origin = group.keyspace_origin().unwrap_or(u64::MAX);
         let own_session = group.history().pool().session();
         progress.advance_keyspace(excerpt, |index, id, bytes| {
-            // A *takeover*, a person's decision to go on without lost voters, may have lost the entry that began the
-            // keyspace, and kept a command that followed it. A member that skips ahead as in `handle_outcome` may never
-            // see that command, so nobody applies it.
+            // A takeover may have lost the entry that began the keyspace, and kept a command that followed it. A member
+            // that skips ahead as in `handle_outcome` may never see that command, so nobody applies it.
             if index <= origin {
                 return;
             }
             let Some(command) = Command::decode(bytes) else { return };
-            // A *level* is a version of the group's rules. They change at an index of the log, so that all members
-            // apply each command under the same ones.
+            // The group's rules change at an index of the log, so that all members apply each command under the same
+            // ones.
             if group.level_3_origin().is_some_and(|raised| raised < index) {
                 keyspace.enter_level_3();
             }

@@ -1,7 +1,7 @@
 //! The options with which a caller asks for a named lock.
 //!
 //! Suppose that host a holds a lock with the defaults, and is cut off from the others. Its lock lasts for 5 s after the
-//! last renewal, which is its *time to live* (TTL). Its work then has 2 s to stop, and only after that does the next
+//! last renewal, which is its time to live (TTL). Its work then has 2 s to stop, and only after that does the next
 //! caller get the lock. So a longer TTL survives longer outages, but keeps the others waiting longer for a dead holder.
 
 use std::time::Duration;
@@ -40,8 +40,7 @@ impl LockOptions {
         Self { ttl: (group.adaptive_timeout() * TTL_TIMEOUTS).clamp(usual.ttl, MAX_TTL), ..usual }
     }
 
-    /// Returns the terms of the *session*, the place in the lock's queue, with which the member called `member` holds
-    /// the lock called `name`.
+    /// Returns the terms of the session with which the member called `member` holds the lock called `name`.
     ///
     /// # Errors
     ///

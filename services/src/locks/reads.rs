@@ -1,7 +1,7 @@
 //! Answers reads of the keyspace, the replicated keys and sessions, from this member's own copy.
 //!
 //! That copy may lag. If Ana's write was confirmed at host a, and Ben then reads at b, he must see it: reads are
-//! *linearizable*. So each read first waits for a [`Barrier`], which passes once the copy has all that was confirmed
+//! linearizable. So each read first waits for a [`Barrier`], which passes once the copy has all that was confirmed
 //! anywhere when the read began.
 //!
 //! A read may also *block*, as in Consul's API. Ben then gives the log index of the result that he has, and is answered
@@ -66,8 +66,8 @@ impl Read {
     /// Returns true if the caller may lack the current result.
     fn is_outdated(&self, cx: &Context) -> bool {
         // Once the barrier has passed, an index beyond the log can only come from before the log was cut back, by a
-        // restore from a backup or by a *takeover*, a person's decision to go on without lost voters. New writes get
-        // lower indexes than that, so the caller would miss them all.
+        // restore from a backup or by a takeover. New writes get lower indexes than that, so the caller would miss them
+        // all.
         cx.keyspace.may_have_changed(&self.query, self.known) || cx.applied < Some(self.known)
     }
 }

@@ -1,6 +1,6 @@
 //! Sends the renewals of sessions to the leader, and matches its answers with them.
 //!
-//! A *session* holds a named lock, or the keys of a client of the Consul API. It ends unless it is renewed within its
+//! A session holds a named lock, or the keys of a client of the Consul API. It ends unless it is renewed within its
 //! time to live (TTL). Suppose that host b has a session and a leads:
 //!
 //! ```text
@@ -71,8 +71,7 @@ pub(super) struct Attempt {
 /// This member's end of the exchange.
 #[derive(Clone, Debug)]
 pub(super) struct Renewals {
-    /// The start of this *run*, or process, of the member. An `Instant` cannot be sent, so renewals carry the time
-    /// since this one.
+    /// The start of this process of the member. An `Instant` cannot be sent, so renewals carry the time since this one.
     started: Instant,
     /// The numbers used so far. They begin at random, so that an answer to an earlier run, whose times have another
     /// origin, is not mistaken for one to this run.
@@ -116,8 +115,8 @@ impl Renewals {
     }
 
     /// Takes the leader's answer to a renewal. If the session is a client's, this answers the requests that wait for
-    /// it. If it is a lock's, this returns when the renewal was sent, and the caller passes that on to the *hold*, its
-    /// record of the request for that lock.
+    /// it. If it is a lock's, this returns when the renewal was sent, and the caller passes that on to the hold of that
+    /// lock.
     pub(super) fn handle_answer(
         &mut self,
         renewal: Renewal,

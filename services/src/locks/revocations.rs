@@ -4,8 +4,8 @@
 //! b:
 //!
 //! 1. b waits for a [`Barrier`], so that its copy of the replicated keyspace is up to date, and looks up the holder.
-//! 2. It appends `Revoke` to the log. That entry names the holder's *session*, its registration for this one hold,
-//!    rather than the lock. So an entry that is confirmed late cannot hit the next holder.
+//! 2. It appends `Revoke` to the log. That entry names the holder's session, which lasts for this one hold, rather than
+//!    the lock. So an entry that is confirmed late cannot hit the next holder.
 //! 3. Once the entry is applied, b tells Ana how long it may take until the lock passes on.
 //!
 //! The lock is not free at once, because a may be out of reach with its command still running. A revocation only makes
@@ -77,7 +77,7 @@ impl Revocation {
         if !cx.has_passed(&mut self.barrier) {
             return Ok(None);
         }
-        // The *level* is the version of the rules that all members follow. Below the third, they ignore `Revoke`.
+        // Below level 3, the members ignore `Revoke`.
         if cx.group.level() < Level::THREE {
             return Err(LockError::NeedsLevel3);
         }
@@ -98,9 +98,9 @@ impl Revocation {
             }
             return Ok(None);
         }
-        // The holder may have renewed just before, so it has up to its *time to live*, for which a renewal lasts, and
-        // then its *delay*, the time that it gets to stop its work. If it had expired already, only the delay is left.
-        // The leader's timers run a little longer than both, to allow for the drift of clocks.
+        // The holder may have renewed just before, so it has up to its time to live, and then its delay, in which it
+        // stops its work. If it had expired already, only the delay is left. The leader's timers run a little longer
+        // than both, to allow for the drift of clocks.
         let wait = with_drift(if *has_expired { terms.delay } else { terms.ttl + terms.delay });
         Ok(Some(Response::Revoked { holder: terms.member.clone(), wait }))
     }

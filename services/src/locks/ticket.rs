@@ -1,8 +1,8 @@
 //! Follows one caller's place in the queue of a named lock, and decides when the caller holds the lock.
 //!
-//! That place is a *session*, which ends unless it is renewed within its time to live (TTL). It is part of the
-//! *keyspace*, the replicated state of keys and locks, of which each member has a copy that may lag. The first session
-//! in the queue has the lock's *fencing token*. Suppose that Ben asks for a lock that Ana holds:
+//! That place is a session, which ends unless it is renewed within its time to live (TTL). It is part of the replicated
+//! keyspace, of which each member has a copy that may lag. The first session in the queue has the lock's fencing token.
+//! Suppose that Ben asks for a lock that Ana holds:
 //!
 //! ```text
 //! Sent --the log has it--> Queued --Ana releases--> First --a recent renewal--> Held --runs out--> Lost
@@ -128,9 +128,8 @@ impl Ticket {
             // A session that was seen before has ended. One whose `Lock` is only sent gets some time to appear.
             return self.phase != Phase::Sent || cx.is_due_or_wake(self.renewed_at + QUEUE_TIMEOUT);
         };
-        // A *takeover* is a person's decision to go on without lost voters, and begins a new *history*, or log. A token
-        // of the old history would be below those of the new one, and a session of the old history may have got the
-        // lock there too, with another token.
+        // A takeover, which gives up lost voters, begins a new history. A token of the old history would be below those
+        // of the new one, and a session of the old history may have got the lock there too, with another token.
         session.token().is_some_and(|token| cx.predates_takeover(token) || handle::predates(self.id, token))
     }
 

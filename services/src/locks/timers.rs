@@ -1,12 +1,12 @@
 //! Runs the timers that end sessions, while this member leads.
 //!
-//! A *session* is what holds a lock or a key. It ends unless it is renewed within its time to live (TTL). The
-//! *keyspace*, the replicated state of keys and sessions, reads no clock, so only the leader measures that time, and it
-//! logs only the timers that run out. Suppose that host a leads, and that b holds a lock:
+//! A session, which holds a lock or a key, ends unless it is renewed within its time to live (TTL). The replicated
+//! keyspace reads no clock, so only the leader measures that time, and it logs only the timers that run out. Suppose
+//! that host a leads, and that b holds a lock:
 //!
 //! 1. a logs `Watch` with its *fence*, the ballot under which it leads. That makes it the *watcher*: from this entry
 //!    on, the keyspace ignores the timeouts of earlier leaders.
-//! 2. b sends a renewal. a waits for a *read barrier*, which shows that no other leader had logged a `Watch` when the
+//! 2. b sends a renewal. a waits for a read barrier, which shows that no other leader had logged a `Watch` when the
 //!    renewal arrived. Then it starts b's timer again, and answers.
 //! 3. If b falls silent, its timer runs out and a logs `Timeout`, which ends the session.
 //! 4. If a steps down in favour of c, it logs `Handover` with the time that is left on each timer. Without that, a lead
@@ -264,8 +264,7 @@ pub(super) fn with_drift(length: Duration) -> Duration {
 /// Returns the fence under which this member may run the timers. If its ballot is too low, it asks for a higher one.
 fn own_fence(cx: &mut Context) -> Option<Fence> {
     // The timers need a copy of the keyspace that has begun and agrees with the log, which `applied` tells. A
-    // *provisional* ballot only serves to decide a *takeover*, a person's decision to go on without lost voters, and
-    // fencing tokens must not be derived from it.
+    // provisional ballot only serves to decide a takeover, and fencing tokens must not be derived from it.
     if !cx.group.believes_to_lead() || cx.applied.is_none() || cx.group.history().log().is_provisional() {
         return None;
     }

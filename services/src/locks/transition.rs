@@ -1,14 +1,13 @@
 //! Writes the diagnostics that tell who has held a lock or a key, at every member that applies the commands.
 //!
-//! The *keyspace* is the replicated state of locks and keys, and a *command* is a log entry that changes it. A
-//! *session* holds or waits for a named lock, or holds keys for a *client* of the Consul API. A command alone does not
-//! say enough about a session. When host a releases the lock `mail` and b is next, the entry is only `Unlock` with an
-//! id, and afterwards a's session is gone. So a [`Transition`] looks at the session before the command is applied, and
-//! logs afterwards: "a lock is released" for a, and "a lock is granted" for b.
+//! A command in the log does not say enough about the session that holds a lock or a key. When host a releases the lock
+//! `mail` and b is next, the entry is only `Unlock` with an id, and afterwards a's session is gone. So a [`Transition`]
+//! looks at the session before the command is applied, and logs afterwards: "a lock is released" for a, and "a lock is
+//! granted" for b.
 //!
 //! A session that is not renewed *expires*, but its work may still be stopping. So nobody else gets what it held until
 //! a further timer, `Lift`, has run out. That wait is called the *stopping time* of a lock, and the *lock delay* of a
-//! client.
+//! client of the Consul API.
 //!
 //! Whoever knows a session's id can act as its holder, so no id is logged. A client's session is identified by the log
 //! index of its creation instead, and a holder by its fencing token.

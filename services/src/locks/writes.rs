@@ -1,12 +1,11 @@
 //! Appends clients' writes to the log, and answers them once the replicated keyspace has applied them.
 //!
-//! The *keyspace* is the key-value store that each member builds from the log. An entry can be confirmed long after its
-//! caller has got an error, and must not then overwrite a newer value. So each write carries the log index that its
-//! member had applied. If another member has changed the key since, the write is *stale* and has no effect. It is then
-//! submitted again, but only while its caller still waits.
+//! An entry can be confirmed long after its caller has got an error, and must not then overwrite a newer value. So each
+//! write carries the log index that its member had applied. If another member has changed the key since, the write is
+//! *stale* and has no effect. It is then submitted again, but only while its caller still waits.
 //!
 //! That alone would be unfair. Suppose that hosts a and b both keep writing one key, and that a leads. a sees each
-//! change first, so b's writes could be stale every time, and *starve*. Each entry therefore also says how long its
+//! change first, so b's writes could be stale every time, and starve. Each entry therefore also says how long its
 //! caller has waited. When a sees a stale write of b that is older than all of its own, it holds those back until b's
 //! has gone through. See decision 28 in `docs/decisions`.
 

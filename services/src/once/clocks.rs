@@ -2,8 +2,7 @@
 //!
 //! The group forgets a key after a while, and tells its age by the times that later claims carry. If a claim carried
 //! its own host's time, a clock that is a year fast would expire every key, and their commands could run again. So from
-//! level 2 of the group's rules on, a member first *surveys* the voters, and its claim carries the median of their
-//! answers.
+//! level 2 on, a member first *surveys* the voters, and its claim carries the median of their answers.
 //!
 //! For example, three voters answer 03:00:00, 03:00:01 and a time next year. The claim is dated 03:00:01.
 

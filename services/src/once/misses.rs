@@ -39,6 +39,7 @@ const MAX_UNCONFIRMED: usize = 256;
 /// The reason for the miss of a request that an earlier process has left open.
 const INTERRUPTED: &str = "its member stopped before it could begin";
 
+/// The missed runs that this member knows of, and its own requests that may yet become such.
 #[derive(Clone, Debug, Default)]
 pub struct Misses {
     /// This member's claims and runs that are under way, by their requests.
@@ -56,7 +57,9 @@ pub struct Misses {
 /// A missed run on record. The order of the fields is part of the stored format.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Miss {
+    /// The run, as it was reported.
     pub run: MissedRun,
+    /// What this member has told the operator about it.
     pub alarm: Alarm,
 }
 
@@ -179,6 +182,7 @@ impl Misses {
         }
     }
 
+    /// Returns all misses on record, in the order of their keys.
     pub fn iter(&self) -> impl Iterator<Item = &Miss> {
         self.known.values()
     }

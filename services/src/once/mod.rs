@@ -63,6 +63,7 @@ pub fn confirm_timeout(group: &Group) -> Duration {
     CONFIRM_TIMEOUT.max(group.adaptive_timeout() * 3)
 }
 
+/// This member's requests for once-keys, and the runs that they have won.
 #[derive(Clone, Debug, Default)]
 pub struct Claims {
     /// The requests that wait for a verdict.
@@ -77,6 +78,7 @@ pub struct Claims {
     /// The requests for the list of runs. Each waits until this member is known to be up to date.
     listings: BTreeMap<u64, ReadBarrier>,
     withdrawals: Withdrawals,
+    /// The runs that could not start, here or at another member.
     pub misses: Misses,
     is_leaving: bool,
     /// The end of the [`LEAVE_GRACE`], while the departure waits.
@@ -260,6 +262,7 @@ impl Claims {
         true
     }
 
+    /// Returns true if nothing waits to be answered, appended or stored, so that a poll can be skipped.
     pub fn is_idle(&self) -> bool {
         self.pending.is_empty()
             && self.updates.is_idle()
@@ -281,6 +284,7 @@ impl Claims {
         !outbox.is_empty() || group.unconfirmed() != unconfirmed_before
     }
 
+    /// Returns the earliest timer of a claim, a listing or the member's departure.
     pub fn poll_timeout(&self) -> Option<Instant> {
         let of_claims = self.pending.values().filter_map(Pending::poll_timeout);
         let of_listings = self.listings.values().map(|listing| listing.deadline);

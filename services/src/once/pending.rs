@@ -15,8 +15,8 @@
 //! then by the withdrawal. If beta gave up at once, nobody would run the command. So beta watches the key until alpha's
 //! run has begun, and claims it again if it becomes free instead.
 //!
-//! The group's *level* is the version of the rules by which it reads its log. At level 1, a claim carries no time from
-//! the voters' clocks, so `AskingClocks` is left out, and the log does not say when a run has begun.
+//! At level 1 of the group's rules, a claim carries no time from the voters' clocks, so `AskingClocks` is left out, and
+//! the log does not say when a run has begun.
 
 use std::time::{Duration, Instant};
 

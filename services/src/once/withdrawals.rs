@@ -1,7 +1,7 @@
 //! Makes sure that the withdrawal of a claim reaches the log, even across a restart.
 //!
-//! A *claim* is a log entry that asks for a once-key. If its command will not run after all, the member appends a
-//! *withdrawal*, which frees the key. A claim that is confirmed without its withdrawal uses up the key for nothing.
+//! If a member has claimed a once-key in the log, but the command will not run after all, it appends a *withdrawal*,
+//! which frees the key. A claim that is confirmed without its withdrawal uses up the key for nothing.
 //!
 //! For example, alpha's claim reaches the leader just before the quorum is lost. Alpha gives up and appends a
 //! withdrawal, but restarts before that has left the host. When the quorum returns, it confirms the claim alone. So

@@ -1,4 +1,12 @@
 //! The next task of a state machine: to apply the log, save a snapshot, or recover from a gap or a lost history.
+//!
+//! Usually the machine just applies each confirmed entry. But suppose that host b was away while the others deleted the
+//! start of their logs. The entries after b's state are then neither in its memory nor on its disk. So b asks its peers
+//! for a snapshot that covers the gap (`offers`), loads it, and goes on from there. It does not vote meanwhile. If its
+//! state has followed a history that has given way to another, it resets the machine and builds the state again.
+//!
+//! The log is synced before a snapshot is saved or loaded. A takeover forks the history where the stored log ends, so a
+//! state that is ahead of the disk could turn out to belong to the abandoned branch.
 
 use std::time::{Duration, Instant};
 
@@ -28,6 +36,7 @@ const KEYSPACE_SNAPSHOT_BYTES: u64 = 8 << 20;
 /// After a save, the machine gets this many times as long for applying, unless a peer needs a snapshot.
 const SAVING_PAUSE: u32 = 2;
 
+/// Keeps one member's state machine in step with the log, by giving it one [`Task`] at a time.
 #[derive(Clone, Debug)]
 pub struct Replica {
     phase: Phase,
@@ -87,6 +96,8 @@ struct Tickets {
 }
 
 impl Replica {
+    /// Starts from the `saved` snapshot, and tells the group whether the stored log, which begins after `log_base`,
+    /// goes on from there. `seed` must differ between the runs of a member.
     pub fn new(saved: Snapshot, is_keyspace: bool, log_base: u64, seed: u64, group: &mut Group, now: Now) -> Self {
         let has_all_commands = is_keyspace && group.keyspace_origin().is_none_or(|origin| log_base < origin);
         let is_complete = has_all_commands || log_base <= saved.position.index();
@@ -114,14 +125,17 @@ impl Replica {
         self.offers.handle_input(input)
     }
 
+    /// Notes that the group has asked the disk for the write of the log with this ticket.
     pub fn handle_write(&mut self, ticket: u64) {
         self.tickets.issued = ticket;
     }
 
+    /// Notes that all writes of the log up to this ticket would survive a crash.
     pub fn handle_written(&mut self, ticket: u64) {
         self.tickets.written = ticket;
     }
 
+    /// Returns the snapshot that the disk should have.
     pub fn saved(&self) -> Snapshot {
         self.saved
     }
@@ -134,10 +148,13 @@ impl Replica {
         is_damaged
     }
 
+    /// Asks for a snapshot that reaches this index, so that the log up to there can be deleted. The request lapses if
+    /// it cannot be met when the replica is next idle.
     pub fn request_save(&mut self, index: u64) {
         self.wanted = index;
     }
 
+    /// Takes the outcome of the last task, and begins the next step if that task was one of several.
     pub fn handle_outcome(&mut self, outcome: Outcome, group: &mut Group, outbox: &mut Outbox, now: Now) {
         self.watchdog.handle_outcome();
         match (std::mem::replace(&mut self.phase, Phase::Idle), outcome) {
@@ -203,6 +220,7 @@ impl Replica {
         }
     }
 
+    /// Returns when the wait for offers ends, or when a failed read or recovery is tried again.
     pub fn poll_timeout(&self) -> Option<Instant> {
         if let Phase::Searching(_, deadline) = self.phase { Some(deadline) } else { self.retry_at }
     }

@@ -1,4 +1,8 @@
 //! The application's writes and linearizable reads, while they wait for a quorum.
+//!
+//! A write is appended only while the group has a quorum and the backlog has room. If that does not come about in time,
+//! the program learns that its entry was never sent. A read waits for a read barrier, and gets the index that the state
+//! machine must reach before it answers.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
@@ -12,7 +16,7 @@ use crate::output::{Outbox, Output, ServiceAction};
 /// The longest wait for a quorum, or for room in the backlog.
 pub const QUORUM_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Each request has its deadline and number, and the oldest is first.
+/// The application's waiting writes and reads. Each request has its deadline and number, and the oldest is first.
 #[derive(Clone, Debug, Default)]
 pub struct Requests {
     /// The writes, with the kind and bytes of their entries.
@@ -23,23 +27,28 @@ pub struct Requests {
 }
 
 impl Requests {
+    /// Queues an entry for the state machine. [`ServiceAction::Submitted`] follows within the [`QUORUM_TIMEOUT`].
     pub fn submit(&mut self, request: u64, kind: u16, bytes: Bytes, now: Instant) {
         self.writes.push_back((now + QUORUM_TIMEOUT, request, kind, bytes));
     }
 
+    /// Drops the unsent writes whose number `is_wanted` rejects, without an answer.
     pub fn retain_writes(&mut self, is_wanted: impl Fn(u64) -> bool) {
         self.writes.retain(|(_, request, ..)| is_wanted(*request));
     }
 
+    /// Begins a linearizable read. [`ServiceAction::ReadIndex`] follows within the [`QUORUM_TIMEOUT`].
     pub fn read(&mut self, request: u64, group: &mut Group, now: Now) {
         self.reads.push_back((now.instant + QUORUM_TIMEOUT, request, group.request_barrier(now)));
     }
 
+    /// Returns when the next batch of writes is due, or the oldest request times out.
     pub fn poll_timeout(&self) -> Option<Instant> {
         let write = self.writes.front().map(|write| self.batch.poll_timeout().unwrap_or(write.0));
         write.into_iter().chain(self.reads.front().map(|read| read.0)).min()
     }
 
+    /// Returns true if no request waits.
     pub fn is_idle(&self) -> bool {
         self.writes.is_empty() && self.reads.is_empty()
     }

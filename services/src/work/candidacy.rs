@@ -1,13 +1,12 @@
 //! The messages in which members tell each other whether they can do the group's work.
 //!
-//! *Work* is what only the leader may do, such as running a job. To give the lead to a member that can do it, everybody
-//! must know how the others are. So each member announces a [`Candidacy`]. Host a may say "I am resting, because my job
+//! Only the leader may work, for example by running a job. To give the lead to a member that can do so, everybody must
+//! know how the others are. So each member announces a [`Candidacy`]. Host a may say "I am resting, because my job
 //! ended with 1", and host b "I am ready". Then a hands the lead to b, and `status` can show the reason at every
 //! member.
 //!
-//! A *setback* is a failure of a member's work, or its giving up the lead by its own doing. Its [`Record`] counts
-//! these, and after repeated failures the member *rests*, which means that it lets others go first for a while. A *host
-//! check* is the operator's test of whether a machine is fit to work, and a *job check* tests the running work.
+//! A candidacy includes the member's [`Record`] of failures. After repeated ones the member rests, and lets others go
+//! first for a while.
 //!
 //! The order of variants and fields is part of the protocol (`docs/internals/protocol.md`), and must not change.
 
@@ -88,7 +87,7 @@ pub(super) struct Candidacy {
     pub(super) reason: Option<String>,
     pub(super) activity: Activity,
     /// True if it has work, or had some until that failed or finished. The others then expect work, and if none runs
-    /// for a while, they report a *stall*.
+    /// for a while, they report a stall.
     pub(super) expects_work: bool,
     /// The file name of its job. The arguments are left out, because they may hold secrets.
     pub(super) program: Option<String>,
@@ -179,8 +178,8 @@ impl Message {
     }
 }
 
-/// Returns false if the group has a *keyspace*, the replicated keys and locks of `--locks`, and a member with this
-/// machine does not run it. The leader runs the timers of the keyspace, and such a member could not.
+/// Returns false if the group has the keyspace of `--locks`, and a member with this machine does not run it. The leader
+/// runs the timers of the keyspace, and such a member could not.
 pub(super) fn may_lead(machine: Option<Machine>, group: &Group) -> bool {
     group.keyspace_origin().is_none() || machine == Some(Machine::Keyspace)
 }

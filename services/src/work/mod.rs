@@ -1,9 +1,9 @@
 //! Keeps the group's work running on one healthy member, or else lets every member know why it does not run.
 //!
-//! *Work* is what only the leader may do: a job under `run --on-leader`, or a program that holds or waits for a
-//! *guard*, which is its handle on the leader's lease. The election knows only *ranks*, which go by priority and then
-//! by the order of joining. Suppose that host a ranks highest but has no job, that the job of b keeps failing, and that
-//! c is healthy. By rank alone a would lead for good, and nothing would run. So the members do the following:
+//! Only the leader may work, for example by running the job of `run --on-leader`. But the election knows only ranks,
+//! which go by priority and then by the order of joining. Suppose that host a ranks highest but has no job, that the
+//! job of b keeps failing, and that c is healthy. By rank alone a would lead for good, and nothing would run. So the
+//! members do the following:
 //!
 //! 1. Each judges its own fitness for the work from its checks and its record of failures (`own`, `record`).
 //! 2. It announces the result as its *candidacy* (`candidacy`), and keeps those of the others (`peers`).
@@ -11,10 +11,10 @@
 //!    (`succession`, `steering`). Here a hands over to c. A person can ask for a handover too (`step_down`).
 //! 4. It watches whether the work runs (`watch`, `status`), keeps failing (`streak`) or slows its host down (`strain`).
 //!
-//! The lead follows the work only in a group with *fixed voters*, where a set number of members vote on the log. Such a
-//! group has an *initial configuration*, the list of its first voters. It may also have *observers*, which keep the log
-//! but never work. Only the lease keeps work exclusive, so a lost or stale announcement costs time and nothing else.
-//! `docs/decisions/023-candidates.md` has the reasons for this design, and `docs/reference/work.md` the rules.
+//! The lead follows the work only in a group with fixed voters, which is one that has an initial configuration. Its
+//! observers keep the log but never work. Only the lease keeps work exclusive, so a lost or stale announcement costs
+//! time and nothing else. `docs/decisions/023-candidates.md` has the reasons for this design, and
+//! `docs/reference/work.md` the rules.
 
 mod candidacy;
 mod own;
@@ -67,7 +67,7 @@ pub struct Work {
     own: Own,
     peers: Peers,
     announced: Option<Announcement>,
-    /// The *contacts*, or peers in reach, that have appeared since the last announcement, and so still need it.
+    /// The peers that have come into reach since the last announcement, and so still need it.
     new_contacts: Vec<PeerId>,
     /// The successor that a person has named at another member. The next poll acts on it.
     requested_heir: Option<Name>,
@@ -130,8 +130,8 @@ impl Work {
                     layer::send(vec![from], TAG_WORK, &recall, outbox);
                 }
             }
-            // A *recall* is the record that a peer remembers of this member's earlier process, and its age is that of
-            // the last *setback*, such as a failure. A member that restarts long after that begins with a clean record.
+            // A peer remembers the record of this member's earlier process, and its age is that of the last setback,
+            // such as a failure. A member that restarts long after that begins with a clean record.
             Message::Recall(_, age) if age >= record::FORGET_AFTER => {}
             Message::Recall(record, age) => self.own.recall(record, ago(age, now)),
             Message::StepDown(heir) => self.requested_heir = Some(heir),
@@ -144,8 +144,7 @@ impl Work {
         self.own.handle_guard_dropped(lease, failure, now);
     }
 
-    /// Takes the result of one run of the operator's *host check*, which tests whether this machine is fit to work, or
-    /// of the *job check*, which tests the running work.
+    /// Takes the result of one run of the operator's check of this host or of its running job.
     pub fn handle_check(&mut self, run: CheckRun, result: Result<(), String>, now: Instant) {
         match run.kind {
             CheckKind::Host => self.own.handle_host_check(run, result, now),
@@ -210,6 +209,7 @@ impl Work {
         !outbox.is_empty()
     }
 
+    /// Returns when the work must be reviewed again, as the last poll has worked that out.
     pub fn poll_timeout(&self) -> Option<Instant> {
         self.wake_at
     }
@@ -252,8 +252,8 @@ impl Work {
 
     /// Returns the members with a data directory whose candidacy is known.
     pub(crate) fn with_disks(&self, group: &Group) -> impl Iterator<Item = PeerId> {
-        // The *roster* is the leader's list of members, and an *incarnation* tells the processes of one member apart. A
-        // member that stores its identity nowhere has a single incarnation, which follows from its id.
+        // The leader's list of members tells the processes of one member apart by their incarnations. A member that
+        // stores its identity nowhere has a single incarnation, which follows from its id.
         let with_disks = group.roster().filter(|member| member.incarnation != Incarnation::only(member.rank.peer));
         with_disks.map(|member| member.rank.peer).filter(|peer| self.candidacy_of(*peer, group).is_some())
     }
@@ -266,7 +266,7 @@ impl Work {
 
     /// Sends the candidacy to all contacts if it has changed or is due again, and otherwise only to the new ones.
     fn announce(&mut self, candidacy: Candidacy, group: &Group, outbox: &mut Outbox, now: Instant) {
-        // A member *rests* (backs off) after repeated failures. The warning is given only when a rest begins.
+        // A member rests after repeated failures. The warning is given only when a rest begins.
         if candidacy.tier.is_resting() && !self.own_candidacy().is_some_and(|last| last.tier.is_resting()) {
             warn!("{}", text::escape(&MemberWork::from(&candidacy).to_string()));
         }
@@ -289,8 +289,7 @@ impl Work {
         let of_peer = |id| self.peers.get(id).map(|heard| &heard.candidacy);
         let leader = group.leader().and_then(|leader| if leader.me { own } else { of_peer(leader.id) });
         let everybody = || own.into_iter().chain(self.peers.candidacies());
-        // Absent members count too, or the loss of the only host with a job would not show as a *stall*, the report
-        // that expected work has not run for a while.
+        // Absent members count too, or the loss of the only host with a job would not show as a stall of the work.
         let is_expected = everybody().any(|member| member.expects_work) || self.peers.absent_workers().next().is_some();
         self.watch.review(leader, is_expected, group, now);
         self.streak.review(leader, everybody(), now);

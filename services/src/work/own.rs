@@ -1,10 +1,9 @@
 //! Follows this member's own work, and judges whether the member should be given the lead for it.
 //!
-//! *Work* is what only the leader may do. The application does it under a *guard*, which is its handle on the leader's
-//! lease. Suppose that host a has a job. When a gets the lease, the job takes a guard, and an *attempt* begins. If the
-//! job crashes, the guard is dropped with a failure, which goes into a's [`Record`]. After three of them a *rests*
-//! (backs off), and says so in its *candidacy*, the announcement by which the members choose who leads. Host b then
-//! gets the job.
+//! Suppose that host a has a job, which only the leader may run. When a gets the lease, the job takes a guard of it,
+//! and an *attempt* begins. If the job crashes, the guard is dropped with a failure, which goes into a's [`Record`].
+//! After three of them a rests, and says so in its candidacy, the announcement by which the members choose who leads.
+//! Host b then gets the job.
 //!
 //! The operator can add two checks. While the *host check* fails, the member is barred from the work. The *job check*
 //! tests the running work, and three failures of it in a row end the attempt.
@@ -45,9 +44,9 @@ const SETTLE: Duration = Duration::from_secs(3);
 /// would change the candidacy, and cause an announcement, every time.
 const MAX_GAP: Duration = Duration::from_millis(500);
 
-/// A failure is *late* if the work had run well for `STEADY` before it. After such a failure, work must last this many
-/// times as long as the failed attempt to clear the record. Otherwise a job that always fails after two minutes would
-/// clear its record in each attempt, and its member would never rest.
+/// If the work had run well for `STEADY` before it failed, it must last this many times as long as the failed attempt
+/// to clear the record. Otherwise a job that always fails after two minutes would clear its record in each attempt, and
+/// its member would never rest.
 const OUTLAST: u32 = 4;
 
 /// How long work must last to clear a late failure of an earlier process, whose record does not say how long it took.

@@ -1,7 +1,7 @@
 //! Remembers what the other members have announced about their work, even after they are gone.
 //!
-//! A *candidacy* is a member's announcement of whether it can do the work that only the leader may do. It includes the
-//! member's *record*, which counts its *setbacks*: failures of its work, and times when it gave up the lead.
+//! Each member announces in its candidacy whether it can do the leader's work. That includes its record, which counts
+//! the failures of its work and the times when it gave up the lead.
 //!
 //! A process cannot keep that count alone, because it may end with its failure. Suppose that the job on host a crashes,
 //! its member exits, and systemd starts it again. With a clean record, a would take the work back from b and fail
@@ -42,7 +42,7 @@ pub(super) struct Peers {
     contacts: BTreeSet<PeerId>,
     /// The latest candidacy of each contact that has sent one.
     heard: BTreeMap<PeerId, Heard>,
-    /// The absent members, by the *keys* of their names, the form in which names are compared.
+    /// The absent members, by their names in the form in which names are compared.
     absent: BTreeMap<String, Absent>,
 }
 
@@ -76,8 +76,7 @@ impl Peers {
         Some(Message::Recall(earlier.candidacy.record, now - earlier.setback_at))
     }
 
-    /// Forgets those who have been gone for long, unless they are voters and so expected back. The *voters* are the
-    /// members whose majority confirms the log's entries.
+    /// Forgets those who have been gone for long, unless they are voters and so expected back.
     pub(super) fn expire(&mut self, voters: &[PeerId], now: Instant) {
         self.absent.retain(|_, absent| now < absent.lost_at + FORGET_AFTER || voters.contains(&absent.id));
     }

@@ -12,9 +12,8 @@
 //! If nobody else can work, for example because the job's database is down, a long rest would only prolong the outage.
 //! A resting member then sits out only the first part of its rest, the *pause*, and takes another turn.
 //!
-//! A *lapse* is the other kind of setback: the member gives up the lead by its own doing, say because its *host check*,
-//! the operator's test of the machine, flaps. That is no failure of the job and causes no rest, so lapses have a
-//! back-off of their own, the *hold*.
+//! A *lapse* is the other kind of setback: the member gives up the lead by its own doing, say because its host's health
+//! check flaps. That is no failure of the job and causes no rest, so lapses have a back-off of their own, the *hold*.
 //!
 //! A record is sent to the other members, so the order of its fields is part of the protocol.
 
@@ -57,8 +56,8 @@ pub enum Failure {
     Transient(String),
     /// It is not worth another attempt here, so the member rests at once.
     Fatal(String),
-    /// The program that held a *guard*, its handle on the leader's permission to work, is gone. That may be how it
-    /// releases the guard, so the rest delays nothing unless another member can work.
+    /// The program that held a guard of the lease is gone. That may be how it releases the guard, so the rest delays
+    /// nothing unless another member can work.
     Vanished,
 }
 

@@ -1,12 +1,11 @@
 //! The report on the group's work that one member gives to people and their monitoring.
 //!
-//! *Work* is what only the leader may do: a job, or a program that holds a *guard* of the leader's lease. When Ana runs
-//! `folkmoot status`, a [`WorkStatus`] tells her that the job runs at host b, and a [`MemberWork`] for each member
-//! tells her that a is *resting*, which means backing off after failures, because its job ended with 1.
+//! Suppose that the group has a job, which only the leader may run. When Ana runs `folkmoot status`, a [`WorkStatus`]
+//! tells her that the job runs at host b, and a [`MemberWork`] for each member tells her that a is resting because its
+//! job ended with 1.
 //!
-//! The report is made from *candidacies*, in which members announce whether they can work. The finer tiers by which
-//! they choose a leader are reduced here to four states, and `docs/reference/work.md` describes those. A *host check*
-//! is the operator's test of whether a machine is fit to work, and a *job check* tests the running work.
+//! The report is made from the candidacies in which members announce whether they can work. The finer tiers by which
+//! they choose a leader are reduced here to four states, and `docs/reference/work.md` describes those.
 
 use std::fmt;
 use std::time::Duration;
@@ -104,9 +103,9 @@ impl From<&Candidacy> for MemberWork {
             Tier::Barred | Tier::Unfit => WorkState::Barred,
             Tier::Resting | Tier::Due => WorkState::Resting,
         };
-        // A member that has failed even after its longest rest has an *exhausted* record. It is ready, but takes the
-        // work from nobody. Unless it is reported, such a broken standby would count as healthy for good. While it
-        // makes another attempt it is not reported, because that may show a repair.
+        // A member that has failed even after its longest rest is ready, but takes the work from nobody. Unless it is
+        // reported, such a broken standby would count as healthy for good. While it makes another attempt it is not
+        // reported, because that may show a repair.
         let has_given_up = *tier == Tier::Ready && *activity == Activity::None && record.is_exhausted();
         let is_faulty = has_given_up || matches!(tier, Tier::Barred | Tier::Resting | Tier::Due);
         let restarts = record.restarts;

@@ -1,21 +1,16 @@
 //! Moves the lead to a member that can do the work, and says why one of higher rank waits.
 //!
-//! *Work* is what only the leader may do, such as running a job. Each member announces in its *candidacy* how fit it is
-//! for that, as a [`Tier`]. The rules that compare members are in [`succession`]. This file gathers their inputs, and
-//! passes their results on to the group: whether to hand the lead to an *heir*, how much this member wants the lead
-//! (its [`Willingness`]), and whether it may hold the lease, without which no work starts.
+//! Only the leader may work, for example by running a job. Each member announces in its candidacy how fit it is for
+//! that, as a [`Tier`]. The rules that compare members are in [`succession`]. This file gathers their inputs, and
+//! passes their results on to the group: whether to hand the lead to an heir, how much this member wants the lead (its
+//! [`Willingness`]), and whether it may hold the lease, without which no work starts.
 //!
-//! Suppose that host a leads, and its job fails three times. It then *rests* (backs off), so [`Work::steer`] hands over
-//! to b, and keeps a from asking for the lead again, although it ranks higher. If Ana asks why a does not lead,
+//! Suppose that host a leads, and its job fails three times. It then rests, so [`Work::steer`] hands over to b, and
+//! keeps a from asking for the lead again, although it ranks higher. If Ana asks why a does not lead,
 //! [`Work::delay_of`] answers "it rests, because its job ended with 1".
 //!
-//! That holds in a group with *fixed voters*, where a set number of members vote on the log. Such a group has a
-//! *initial configuration*, the list of its first voters. Other groups steer by speed alone. An *observer*, such as a
-//! laptop that only keeps a copy of the log, avoids the lead altogether.
-//!
-//! *Rank* goes by priority, and then by the order of joining. The tiers are, from the least fit: `Barred` (must not
-//! work), `Unfit` (in trouble, such as being behind the log), `Resting`, `Idle` (has no work), `Checked` (has no work,
-//! but passes the operator's test of its host), `Due` (rests, but may take a turn if nobody is ready) and `Ready`.
+//! That holds in a group with fixed voters, which is one that has an initial configuration. Other groups steer by speed
+//! alone. An observer, such as a laptop that only keeps a copy of the log, avoids the lead altogether.
 
 use std::time::Instant;
 
@@ -50,8 +45,8 @@ impl Work {
         let Some(rank) = group.rank() else { return false };
         let me = Candidate::idle(rank, group, now.instant).with(candidacy, self.own.setback_at(), group);
         let others = self.others(group, now.instant);
-        // With a *standby*, another member that is ready, a job that has failed before gets less time to start. A
-        // person who has named this member has probably repaired it, so then it gets the full time.
+        // If another member is ready, a job that has failed before gets less time to start. A person who has named this
+        // member has probably repaired it, so then it gets the full time.
         self.own.has_standby = !group.is_appointed() && others.iter().any(|other| other.tier == Tier::Ready);
 
         if self.may_move(group, now.instant) {
@@ -67,8 +62,8 @@ impl Work {
                 }
                 Move::HandOver(heir) if !awaits_work => {
                     info!(heir = %group.name_of(heir), reason = candidacy.reason, "another member can do the work, so this one hands over");
-                    // A program that comes and goes causes no rests. Counting this member's *lapses*, the times that it
-                    // gives up the lead, keeps the program from moving the lead each time.
+                    // A program that comes and goes causes no rests. Counting the times that this member gives up the
+                    // lead keeps the program from moving the lead each time.
                     if has_no_work {
                         self.own.lapse(now.instant);
                     }
@@ -89,7 +84,7 @@ impl Work {
         // The chat and the log need a leader even if nobody can work. Such a leader just goes without the lease.
         let may_work = match me.tier {
             Tier::Barred | Tier::Resting | Tier::Due => false,
-            // Work that runs already, and so holds a *guard* of the lease, goes on until the handover.
+            // Work that runs already, and so holds a guard of the lease, goes on until the handover.
             Tier::Unfit => guards.is_held(),
             Tier::Idle | Tier::Checked | Tier::Ready => true,
         };
@@ -120,7 +115,7 @@ impl Work {
 
     /// Keeps the lead and the lease away from an observer. Returns true if this has given the group something to do.
     ///
-    /// An observer announces no candidacy, because it is no *spare*, a member that could replace a voter.
+    /// An observer announces no candidacy, because it could never replace a voter.
     pub(super) fn steer_as_observer(&mut self, group: &mut Group, now: Now) -> bool {
         // Other members do this whenever they announce their candidacy.
         self.peers.expire(&group.history().log().voters(), now.instant);
@@ -147,7 +142,7 @@ impl Work {
             _ => return group.delay_of(peer, now),
         };
         let by_tier = self.delay_by_tier(own, group, now);
-        // A *takeover* is a person's decision to go on without lost voters. It begins a new *history*, or log.
+        // A takeover, which gives up lost voters, begins a new history.
         let is_superseded = group.history().log().is_superseded();
         let superseded = Delay::as_long_as(is_superseded, "a takeover has given up its history");
         // Without a quorum, a member cannot know whether its keys are current.
@@ -224,8 +219,8 @@ impl Work {
         };
         // If it is the work that slows this member down, the other one is only faster until it gets that work.
         other.is_faster &= !self.watch.strain.excuses(group.me().id);
-        // A *suspect* is a member with recent failures, which is chosen after those without. A member that crashes
-        // cannot report that as a failure, so the group's count of its crashes stands in.
+        // A member with recent failures is a suspect, and is chosen after those without. A member that crashes cannot
+        // report that as a failure, so the group's count of its crashes stands in.
         if other.suspect_since.is_none() && group.is_crash_looping(rank.peer, now) {
             other.suspect_since = Some(now);
         }

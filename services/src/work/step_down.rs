@@ -1,17 +1,17 @@
 //! Carries out a person's `step-down`, unless the successor could not do the work.
 //!
-//! *Work* is what only the leader may do, such as running a job. Suppose that host a leads, and Ana wants to reboot it.
-//! She runs `step-down b` at any member, which names b as the *heir*, or plain `step-down` at a, which lets a choose
-//! one. If b has no job, or is *barred* from work because the operator's check of its host fails, then a handover would
-//! stop the job only for b to hand the lead back. So the heir's *candidacy*, its announcement of whether it can work,
-//! is consulted first, and Ana gets the reason for a refusal.
+//! Suppose that host a leads and runs the group's job, and Ana wants to reboot it. She runs `step-down b` at any
+//! member, which names b as the *heir*, or plain `step-down` at a, which lets a choose one. If b has no job, or is
+//! barred from work because the operator's check of its host fails, then a handover would stop the job only for b to
+//! hand the lead back. So the heir's candidacy, its announcement of whether it can work, is consulted first, and Ana
+//! gets the reason for a refusal.
 //!
-//! A member *rests* (backs off) after its work has failed. It is never chosen as the heir then, but Ana may name it,
-//! which ends the rest. She may also name a member whose job has *finished* by ending with 0, which then runs it again.
-//! An *observer* keeps a copy of the log but does no work, so it is never an heir.
+//! A member rests after its work has failed. It is never chosen as the heir then, but Ana may name it, which ends the
+//! rest. She may also name a member whose job has finished by ending with 0, which then runs it again. An observer does
+//! no work, so it is never an heir.
 //!
-//! Work is either a *job*, a command that the member runs itself, or a program that asks its member for the lease. A
-//! candidacy gives the member's `Tier` of fitness, in which `Idle` and `Checked` both mean that it has no work.
+//! The tiers `Idle` and `Checked` both mean that a member has no work: neither a job, nor a program that asks for the
+//! lease.
 
 use group::service::StepDownError;
 use group::tags::TAG_WORK;
@@ -36,8 +36,8 @@ impl Work {
     ) -> Result<(), StepDownError> {
         let leader = match group.leader() {
             Some(leader) if group.initial_config().is_some() => leader.id,
-            // An *initial configuration* marks a group with a fixed number of voters. In other groups the lead ignores
-            // the work. That leaves the group's plain command, which succeeds only at the leader.
+            // Only a group with fixed voters has an initial configuration. In other groups the lead ignores the work.
+            // That leaves the group's plain command, which succeeds only at the leader.
             _ => return group.step_down(heir, now),
         };
         if let Some(name) = self.unstoppable_leader(group) {
@@ -46,7 +46,7 @@ impl Work {
         let Some(name) = heir else { return self.step_aside(group, now) };
 
         let me = group.me().id;
-        // The *roster*, the leader's list of members, may name some that are out of reach and so cannot take the lead.
+        // The leader's list of members may name some that are out of reach and so cannot take the lead.
         let is_present = |peer| peer == me || self.peers.contacts().contains(&peer);
         let heir = group.roster().find(|it| it.name.key() == Name::key_of(name) && is_present(it.rank.peer));
         let Some(heir) = heir else { return Err(StepDownError::Unknown(name.into())) };

@@ -1,13 +1,12 @@
 //! Finds out whether a host is slow by itself, or because of the work that it does.
 //!
-//! The group's *work*, such as a job, runs at the leader, and a leader that stays slow hands over to a faster member.
-//! Now suppose that the job is a backup that saturates any disk. Host a turns slow, and hands over to b, where the
-//! backup starts again. Then b turns slow, a looks fast, and the job moves back. It would never finish.
+//! The group's work, such as a job, runs at the leader, and a leader that stays slow hands over to a faster member. Now
+//! suppose that the job is a backup that saturates any disk. Host a turns slow, and hands over to b, where the backup
+//! starts again. Then b turns slow, a looks fast, and the job moves back. It would never finish.
 //!
 //! A working host cannot be compared with idle ones, so the first move is an experiment. If a recovers and b slows down
 //! in the same way, the work is to blame, and it stays at b: [`Strain::excuses`] keeps b from handing over, and
-//! [`Strain::pins`] keeps a from taking the lead back by its *rank*, its place in the election's order of preference.
-//! See `docs/decisions/031-fitness.md`.
+//! [`Strain::pins`] keeps a from taking the lead back by its rank. See `docs/decisions/031-fitness.md`.
 //!
 //! A *stay* is the time that the work spends on one host, and the *onset* is how far into a stay the host first turns
 //! slow. Every member sees all this in the others' reports of their speed, so no message carries the verdict.

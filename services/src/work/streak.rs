@@ -1,17 +1,16 @@
 //! Detects a crash loop: work that keeps failing, on whichever hosts.
 //!
-//! *Work* is what only the leader may do, such as running a job. Members report a *stall* when no work has run for a
-//! while, but that misses one kind of trouble. Suppose that the job waits 20 s for a database that is down, gives up,
-//! and starts again, first on host a and then on b. It runs most of the time, so it never stalls, and yet it achieves
-//! nothing.
+//! Members report a stall when the leader's job has not run for a while, but that misses one kind of trouble. Suppose
+//! that the job waits 20 s for a database that is down, gives up, and starts again, first on host a and then on b. It
+//! runs most of the time, so it never stalls, and yet it achieves nothing.
 //!
-//! So every member counts the failures that it sees in the leader's *candidacy*, the announcement in which a member
+//! So every member counts the failures that it sees in the leader's candidacy, the announcement in which a member
 //! reports on its work. The *streak* of failures ends only when the work has clearly outlasted its last attempts. The
 //! chat uses [`Streak::crash_loop`] to say that the job keeps failing, and [`Streak::is_over`] to say that it runs
 //! again.
 //!
-//! A candidacy includes the member's *record*, which has two counts: `failures` are those in a row, and `restarts` is
-//! the total, which success does not reset. If a member restarts, the others give its new process that record back.
+//! A candidacy includes the member's record, which has two counts: `failures` are those in a row, and `restarts` is the
+//! total, which success does not reset. If a member restarts, the others give its new process that record back.
 
 use std::time::{Duration, Instant};
 
@@ -69,7 +68,9 @@ struct Failures {
 /// Where and why work that keeps failing has failed last.
 #[derive(Clone, Debug)]
 pub struct CrashLoop {
+    /// The member at which the work has failed last.
     pub host: Name,
+    /// Why it has failed there.
     pub reason: String,
 }
 

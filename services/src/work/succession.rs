@@ -1,8 +1,8 @@
 //! Decides who should lead, given everybody's fitness for the work.
 //!
-//! *Work* is what only the leader may do, such as running a job. The election goes by rank alone: priority first, then
-//! the order of joining. Ranks are part of the frozen protocol, so fitness cannot be put into them. Instead, each
-//! member announces its [`Tier`] of fitness, and everybody applies two rules to what they have heard:
+//! Only the leader may work, for example by running a job. The election goes by rank alone: priority first, then the
+//! order of joining. Ranks are part of the frozen protocol, so fitness cannot be put into them. Instead, each member
+//! announces its [`Tier`] of fitness, and everybody applies two rules to what they have heard:
 //!
 //! - [`lead`] tells a leader whether to hand over to a better member, its *heir*.
 //! - [`willingness`] tells a member's own election how much that member wants the lead.
@@ -11,10 +11,9 @@
 //! `Resting` (backs off after failures), `Idle` (has no work), `Checked` (has no work, but passes the operator's test
 //! of its host), `Due` (rests, but has paused long enough to try again if nobody is ready) and `Ready`.
 //!
-//! Suppose that hosts a, b and c rank in this order. The job keeps failing at a, which therefore *rests* (backs off),
-//! and b has no job. Then a hands over to c, and neither a nor b asks for the lead, although both outrank c. After its
-//! rest, a is still a *suspect*: a member whose work has not succeeded since it rested, or that keeps giving up the
-//! lead.
+//! Suppose that hosts a, b and c rank in this order. The job keeps failing at a, which therefore rests, and b has no
+//! job. Then a hands over to c, and neither a nor b asks for the lead, although both outrank c. After its rest, a is
+//! still a *suspect*: a member whose work has not succeeded since it rested, or that keeps giving up the lead.
 //!
 //! Members act on their own views, which may be stale, so the wrong one may win. It then soon hands over in turn. See
 //! `docs/decisions/023-candidates.md`.
@@ -38,7 +37,7 @@ pub(super) struct Candidate {
     /// False if its disk or state machine is broken, a voter has removed it, or it lacks the group's keys and locks.
     /// Any other member leads better, even one that cannot work.
     pub(super) may_lead: bool,
-    /// The time of its last *setback*, a failure of its work or its giving up the lead, if it is a suspect.
+    /// The time of its last failure or lapse, if it is a suspect.
     pub(super) suspect_since: Option<Instant>,
     /// True if its work is known to run well. It is also true if it announces nothing, since nobody can wait for its
     /// proof.
@@ -86,8 +85,8 @@ impl Candidate {
             suspect_since: None,
             is_running: true,
             has_begun_work: false,
-            // When members with different *histories*, or logs, meet, these merge, and the one that stays decides who
-            // leads. So a member must take the lead that it is given then, however slow it is.
+            // When members with different histories meet, these merge, and the one that stays decides who leads. So a
+            // member must take the lead that it is given then, however slow it is.
             is_slow: fitness <= Fitness::Slow && !group.history().log().meets_others(),
             is_faster: group.should_yield_to(rank.peer, now),
         }

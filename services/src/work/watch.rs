@@ -1,10 +1,9 @@
 //! Follows whether the group's work runs, and if not, since when and why.
 //!
-//! *Work* is what only the leader may do, such as running a job. If the job fails on hosts a and b, the group still has
-//! a leader and looks healthy, although nothing runs. So every member, even host c without a job, watches the leader's
-//! *candidacy*, which is what a member announces about its work. After [`STALL_AFTER`], Ana's `status` at c says that
-//! the work has stalled, with a reason such as "a is resting: its job ended with 1; b had work and is absent". To
-//! *rest* is to back off after failures.
+//! Only the leader runs the group's job. If that fails on hosts a and b, the group still has a leader and looks
+//! healthy, although nothing runs. So every member, even host c without a job, watches the leader's candidacy, which is
+//! what a member announces about its work. After [`STALL_AFTER`], Ana's `status` at c says that the work has stalled,
+//! with a reason such as "a is resting: its job ended with 1; b had work and is absent".
 //!
 //! A member reports only what it knows, so there are two degrees of trouble:
 //!
