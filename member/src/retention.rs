@@ -1,4 +1,9 @@
 //! Log compaction: when to take snapshots of the log, and when a prefix of it may be deleted.
+//!
+//! With `--keep`, the log may have only a certain size or age. The driver measures it at intervals, and says which
+//! prefix is beyond that limit. The log can only be cut at one of its snapshots, so several are taken within what is
+//! kept. If the prefix has entries of a state machine, their result must be saved first, because a restart could not
+//! replay them any more.
 
 use std::time::{Duration, Instant};
 

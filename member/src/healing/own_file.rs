@@ -1,4 +1,7 @@
 //! Keeps a member's own presence file up to date.
+//!
+//! The file tells the other members on this machine which group and voters this member knew, even after it has ended.
+//! So it is derived again whenever the log's voters or the list of members change, and written if the result differs.
 
 use chat::{Chat, holdback};
 use election::Epoch;

@@ -193,7 +193,7 @@ fn corrections(misses: &mut Misses, group: &Group) -> Vec<IncidentText> {
     reports
 }
 
-/// Returns true if a run was due before the last *takeover*, in which an operator made the group go on without its lost
+/// Returns true if a run was due before the last takeover, in which an operator made the group go on without its lost
 /// voters. The history since then cannot know what those hosts have run.
 fn predates_takeover(run: &MissedRun, group: &Group) -> bool {
     let Some(takeover_at) = group.history().log().last_takeover_time() else { return false };

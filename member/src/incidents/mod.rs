@@ -1,7 +1,7 @@
 //! Tells the operator about runs of once-keys that have gone wrong, and about work that stalls or keeps failing.
 //!
 //! A *run* is a command that one host executes under a once-key, such as a nightly backup. It has *failed* if it exits
-//! with another code than 0, is *lost* if nobody reports its end, and is *missed* if no host could start it. The *work*
+//! with another code than 0, is *lost* if nobody reports its end, and is *missed* if no host could start it. The work
 //! is the job that runs on the leader.
 //!
 //! The host of such a run may be dead, so it cannot be relied on to say so. Instead, every member reviews the group's

@@ -14,12 +14,13 @@ use crate::output::{AppAction, DiskAction};
 use crate::output::{Observation, Output};
 
 impl Member {
-    /// Takes the answer to [`ChatDiskAction::ReadLog`].
+    /// Takes the answer to [`ChatDiskAction::ReadLog`](chat::output::ChatDiskAction::ReadLog).
     pub fn handle_stored_log(&mut self, stored: StoredLog, now: Now) {
         self.board.handle_stored(stored, now.instant);
     }
 
-    /// Takes the answer to [`ChatAction::FindMessage`], which is `None` if the disk does not have that message.
+    /// Takes the answer to [`ChatAction::FindMessage`](chat::output::ChatAction::FindMessage), which is `None` if the
+    /// disk does not have that message.
     pub fn handle_found(&mut self, id: MessageId, message: Option<&Message>) {
         self.people.handle_found(id, message);
     }

@@ -102,7 +102,8 @@ impl Member {
         LockCommands::new(self.locks.as_mut(), &mut self.group, &mut self.outbox)
     }
 
-    /// Asks for a [`ServiceAction::Guard`] as soon as this member holds the lease.
+    /// Asks for a [`ServiceAction::Guard`](services::output::ServiceAction::Guard) as soon as this member holds the
+    /// lease.
     pub fn request_guard(&mut self) {
         self.guards.set_requested(true);
     }
@@ -122,8 +123,9 @@ impl Member {
         self.group.handle_stoppability(stoppability, now);
     }
 
-    /// Leaves this member without work, because its job has ended with success. [`ServiceAnswer::RerunJob`] follows
-    /// once a person names it in a [step-down](Self::step_down).
+    /// Leaves this member without work, because its job has ended with success.
+    /// [`ServiceAnswer::RerunJob`](services::output::ServiceAnswer::RerunJob) follows once a person names it in a
+    /// [step-down](Self::step_down).
     pub fn finish_job(&mut self, request: u64) {
         self.work.finish_job(request);
     }
@@ -178,7 +180,8 @@ impl Member {
         Departure::poll(self, now);
     }
 
-    /// Appends an entry for the state machine once there is a quorum and room. [`ServiceAction::Submitted`] follows.
+    /// Appends an entry for the state machine once there is a quorum and room.
+    /// [`ServiceAction::Submitted`](services::output::ServiceAction::Submitted) follows.
     pub fn submit(&mut self, request: u64, kind: u16, bytes: Bytes, now: Now) {
         self.requests.submit(request, kind, bytes, now.instant);
     }
@@ -188,7 +191,7 @@ impl Member {
         self.requests.retain_writes(is_wanted);
     }
 
-    /// Begins a linearizable read. [`ServiceAction::ReadIndex`] follows.
+    /// Begins a linearizable read. [`ServiceAction::ReadIndex`](services::output::ServiceAction::ReadIndex) follows.
     pub fn read(&mut self, request: u64, now: Now) {
         self.requests.read(request, &mut self.group, now);
     }

@@ -1,4 +1,9 @@
 //! The composition of a member's layers.
+//!
+//! The chat and the services are sets of small state machines that all work on one [`Group`]. [`Member`] owns them, and
+//! lends each what it needs for a call. When a program drops a guard of the lease, for example, the member tells both
+//! the part that judges its work and the one that counts the guards. `parts` puts the parts in order, `polling` runs
+//! them, and the other modules have the inputs and commands by subject.
 
 mod alerts;
 mod commands;
@@ -182,14 +187,14 @@ impl Member {
         self.guards.handle_dropped(ballot, &mut self.group, &mut self.outbox, now);
     }
 
-    /// Takes the result of an [`ServiceAction::Check`](crate::AppAction::Check), with a few words about a failure,
-    /// which all members get to see.
+    /// Takes the result of a [`ServiceAction::Check`](services::output::ServiceAction::Check), with a few words about a
+    /// failure, which all members get to see.
     pub fn handle_check(&mut self, run: CheckRun, result: Result<(), String>, now: Now) {
         self.work.handle_check(run, result, now.instant);
     }
 
-    /// Takes the answer to [`ChatAction::FindAuthor`](crate::AppAction::FindAuthor), which is `None` if this member
-    /// cannot read that message.
+    /// Takes the answer to [`ChatAction::FindAuthor`](chat::output::ChatAction::FindAuthor), which is `None` if this
+    /// member cannot read that message.
     pub fn handle_author(&mut self, request: u64, author: Option<PeerId>, now: Now) {
         self.removals.handle_author(request, author, self.chat.get_mut(), &mut self.outbox, now.instant);
     }

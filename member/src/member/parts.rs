@@ -133,7 +133,7 @@ impl Part for Erasure {
     }
 }
 
-/// The chat sends older and waiting messages. It gets the extensions that no other part has taken, in `Member::route`.
+/// The chat sends older and waiting messages. It gets the envelopes that no other part has taken, in `Member::route`.
 impl Part for ChatLayer {
     fn poll(member: &mut Member, now: Now) -> bool {
         member.chat.poll(&mut member.group, &mut member.outbox, now)

@@ -119,7 +119,7 @@ impl Member {
         self.with_people(now, |people, cx| people.handle_report(person, report, cx));
     }
 
-    /// Takes the outcome of an [`ChatAction::Page`](crate::AppAction::Page).
+    /// Takes the outcome of a [`ChatAction::Page`](chat::output::ChatAction::Page).
     pub fn handle_paged(&mut self, call: CallId, has_succeeded: bool, now: Now) {
         self.with_people(now, |people, cx| people.handle_paged(call, has_succeeded, cx));
     }

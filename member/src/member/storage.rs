@@ -1,4 +1,8 @@
 //! The inputs from the disk and the state machine, and the verdict on what the disk has stored.
+//!
+//! A member never waits for its disk. It emits an action, and the driver later brings the result to a method here,
+//! which passes it to the parts that wait for it. When a batch of the log is synced, for example, both the group and
+//! the state machine's replica hear of it.
 
 use std::collections::VecDeque;
 
@@ -47,7 +51,7 @@ impl Member {
         is_news
     }
 
-    /// Takes the outcome of the last [`ServiceAction::State`].
+    /// Takes the outcome of the last [`ServiceAction::State`](services::output::ServiceAction::State).
     pub fn handle_outcome(&mut self, mut outcome: Outcome, now: Now) {
         if let Outcome::Stopped(reason) = outcome {
             return self.group.handle_machine_fault(reason, now);
@@ -100,7 +104,8 @@ impl Member {
         }
     }
 
-    /// Notes that the disk has carried out the last [`ChatDiskAction::Erase`], or that this has failed.
+    /// Notes that the disk has carried out the last [`ChatDiskAction::Erase`](chat::output::ChatDiskAction::Erase), or
+    /// that this has failed.
     pub fn handle_erased(&mut self, is_done: bool, now: Now) {
         self.erasure.handle_erased(is_done, now.instant);
     }
@@ -110,13 +115,14 @@ impl Member {
         self.erasure.is_unfinished()
     }
 
-    /// Takes the answer to [`ChatDiskAction::ReadArchive`], which is `None` if the disk lacks those indexes or has
-    /// failed.
+    /// Takes the answer to [`ChatDiskAction::ReadArchive`](chat::output::ChatDiskAction::ReadArchive), which is `None`
+    /// if the disk lacks those indexes or has failed.
     pub fn handle_archive_read(&mut self, peer: PeerId, page: Option<ArchivePage>) {
         self.backfill.handle_read(peer, page);
     }
 
-    /// Notes that the page of the last [`ChatDiskAction::StoreArchive`] is written.
+    /// Notes that the page of the last [`ChatDiskAction::StoreArchive`](chat::output::ChatDiskAction::StoreArchive) is
+    /// written.
     pub fn handle_archive_stored(&mut self, now: Now) {
         self.backfill.handle_stored();
         // Under a limit in bytes, the next page waits for the new size.
@@ -125,7 +131,7 @@ impl Member {
         }
     }
 
-    /// Takes the answer to [`FileAction::List`]: the id and size of each file.
+    /// Takes the answer to [`FileAction::List`](chat::output::FileAction::List): the id and size of each file.
     pub fn handle_files(&mut self, files: Vec<(FileId, u64)>) {
         if let Some(audits) = &mut self.audits {
             audits.handle_list(&files);
@@ -148,8 +154,8 @@ impl Member {
         &mut self.durability
     }
 
-    /// Takes the barrier of a [`ChatDiskAction::Flush`] back. `is_stored` is false if the disk has failed to get that
-    /// far.
+    /// Takes the barrier of a [`ChatDiskAction::Flush`](chat::output::ChatDiskAction::Flush) back. `is_stored` is false
+    /// if the disk has failed to get that far.
     pub fn handle_flushed(&mut self, barrier: Barrier, is_stored: bool, now: Now) {
         match barrier {
             Barrier::Message { ticket } | Barrier::Change { ticket } => {

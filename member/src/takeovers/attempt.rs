@@ -1,4 +1,8 @@
 //! One command that gives up voters, from the request to its verdict.
+//!
+//! Suppose that Ana gives up Ben's lost laptop. The attempt has Ben removed if she has asked for that, and then asks
+//! the leader again and again to go on without him. No answer of the leader means success. The attempt succeeds only
+//! once a read barrier has passed, which proves that a majority confirms messages again.
 
 use std::time::{Duration, Instant};
 

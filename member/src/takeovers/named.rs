@@ -1,4 +1,8 @@
 //! The shell's `takeover NAMES`: the checks before it asks the leader, and what it can report afterwards.
+//!
+//! A takeover lets the group go on without lost voters, and loses what only they had. So the person must name exactly
+//! the missing ones. If Ana types `takeover ben` while Cy is missing too, she is refused and gets the right names.
+//! After a takeover she is told up to which index the old history was kept.
 
 use std::time::{Duration, Instant};
 

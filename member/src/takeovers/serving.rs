@@ -1,4 +1,11 @@
 //! The leader's decision on a request for a takeover.
+//!
+//! A takeover forks the history to go on without lost voters. So the leader begins one only while it has no quorum, and
+//! only if every voter out of reach is removed or named in the request. If Ana gives up Ben while Cy is missing too,
+//! for example, she is told that Cy is awaited.
+//!
+//! The first request only gets a short-lived ticket, which a second one must show. So a request that was held up on its
+//! way cannot fork the history after its command has failed.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,8 @@
 //! Whom `remove NAME --lost` means.
+//!
+//! A name may have had several holders. Suppose that Ben loses his laptop and joins with a new one, again as `ben`. The
+//! command must give up the old laptop, whose vote the group waits for, and not the new one. Where it cannot tell them
+//! apart, it asks for an id.
 
 use chat::Chat;
 use chat::identity::{self, Removable};
