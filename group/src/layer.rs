@@ -16,7 +16,7 @@ use overlay::PeerId;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-/// The first byte of a frame that holds an [`Envelope`].
+/// The first byte of a frame that holds an envelope.
 pub(crate) const ENVELOPE: u8 = 2;
 
 /// The first tag of the envelopes between members that belong to layers.

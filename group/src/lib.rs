@@ -20,7 +20,8 @@
 //! - **For the application:** `event`, `news`, `report`, `reply`, `fence` and `error` are what it gets, and `limits` and
 //!   `text` bound what it gives. `pattern`, `words` and `filter` serve searches, and `calc` does the arithmetic of a
 //!   request.
-//! - **Layers above:** they plug in at `layer`, and `tags` lists the tags of their envelopes.
+//! - **Layers above:** they plug in at `layer`, and `tags` lists the tags of their envelopes. `rpc` pairs their
+//!   requests to other members with the answers, and `record` has the rows that they keep on the disk.
 //!
 //! # Terms
 //!

@@ -1,5 +1,8 @@
 //! Requests to other members, each of which ends exactly once: with its answer, or with the news that it may be lost.
 //!
+//! When host a asks b whether it has a file, for example, the link may break before the answer arrives. The request
+//! then ends without one, as it does at its deadline, and the layer that asked decides whether to try again.
+//!
 //! On the wire, a request is an envelope that starts with a big-endian number, and its answer is a [`TAG_ANSWER`]
 //! envelope that starts with the same one. A driver uses that format too, for transfers.
 
