@@ -242,10 +242,10 @@ impl Fold {
         if !applies || !concerns_state {
             return changed;
         }
-        for (place, entry) in piece.places(index) {
+        for (at, entry) in piece.indexed_entries(index) {
             if let Some(step) = step_of(&entry) {
-                self.since.push_back((place.number(), entry));
-                changed.extend(self.state.apply(place.number(), step));
+                self.since.push_back((at.number(), entry));
+                changed.extend(self.state.apply(at.number(), step));
             }
         }
         changed
@@ -255,7 +255,7 @@ impl Fold {
     pub(crate) fn undecide(&mut self, index: u64) {
         self.at = self.at.min(index.saturating_sub(1));
         self.lease = Record::UnknownThrough(self.at);
-        while self.since.back().is_some_and(|(place, _)| *place >= index) {
+        while self.since.back().is_some_and(|(at, _)| *at >= index) {
             self.since.pop_back();
             self.stale = true;
         }
@@ -290,7 +290,7 @@ impl Fold {
 
     /// Makes all entries up to an index final.
     pub(crate) fn trim(&mut self, base: u64) {
-        while self.since.front().is_some_and(|(place, _)| *place <= base) {
+        while self.since.front().is_some_and(|(at, _)| *at <= base) {
             let entry = self.since.pop_front();
             if let Some((index, step)) = entry.and_then(|(index, entry)| Some((index, step_of(&entry)?))) {
                 self.base.apply(index, step);

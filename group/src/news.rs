@@ -144,12 +144,12 @@ impl Iterator for News {
             Kind::Messages(messages) => messages.next().map(Event::Message),
             Kind::Entries(entries) => entries.next().map(Event::Entry),
             Kind::Confirmed(_, _, 0) => None,
-            Kind::Confirmed(next, place, left) => {
+            Kind::Confirmed(next, next_index, left) => {
                 let id = *next;
-                let index = *place;
+                let index = *next_index;
                 *left -= 1;
                 next.number += 1;
-                *place = Index::new(index.number() + 1)?;
+                *next_index = Index::new(index.number() + 1)?;
                 Some(Event::Confirmed { id, index })
             }
         }

@@ -124,7 +124,7 @@ pub use gaps::Gaps;
 pub use hash::{is_tombstone, readable};
 pub use history::History;
 pub use id::{Ballot, HistoryId, Index, MessageId, ParseMessageIdError, Session};
-pub use log::dedup::{Applied, MAX_APPLIED_SESSIONS, SessionRow, Verdict};
+pub use log::dedup::{DedupTable, MAX_APPLIED_SESSIONS, SessionRow, Verdict};
 pub use log::{
     Alarm, Beat, CatchUpBatch, Config, DiskState, Durable, Entries, Entry, Fork, Inquiry, LEAVE_TIMEOUT, Lineage, Log,
     LogConfig, LogEvent, LogMessage, LogStatus, LogTransmit, Loss, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES,

@@ -54,10 +54,10 @@ pub enum Refusal {
     #[error("{0} bytes wait for the disk already: hand the batch in again when some are written")]
     Full(usize),
     /// An entry of the batch is too large to be stored at all.
-    #[error("entry {place} of {weight} bytes is too large: at most {MAX_ENTRY_BYTES}; say less in one")]
+    #[error("entry {index} of {weight} bytes is too large: at most {MAX_ENTRY_BYTES}; say less in one")]
     TooLarge {
         /// The index of the entry.
-        place: u64,
+        index: u64,
         /// The size of the entry in bytes.
         weight: usize,
     },
@@ -71,7 +71,7 @@ pub enum Refusal {
     },
     /// The store cannot hold this index.
     #[error("number {0} cannot be stored: from 1 to {max}", max = i64::MAX)]
-    Place(u64),
+    Index(u64),
     /// The change concerns entries before the snapshot with which the log begins.
     #[error("the log begins after the snapshot at {0}: change only later entries, or remove the whole log")]
     Baseless(u64),

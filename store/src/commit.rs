@@ -344,9 +344,9 @@ fn apply_pool(transaction: &Transaction<'_>, batch: &Batch) -> Result<()> {
 }
 
 /// Deletes the entries after an index, and the snapshots that depend on them.
-fn cut(transaction: &Transaction<'_>, place: u64) -> Result<()> {
-    execute_at(transaction, "DELETE FROM entries WHERE idx > ?", place)?;
-    execute_at(transaction, "DELETE FROM snapshot WHERE idx > ?", place)
+fn cut(transaction: &Transaction<'_>, index: u64) -> Result<()> {
+    execute_at(transaction, "DELETE FROM entries WHERE idx > ?", index)?;
+    execute_at(transaction, "DELETE FROM snapshot WHERE idx > ?", index)
 }
 
 /// Runs a statement whose only parameter is an index of the log.

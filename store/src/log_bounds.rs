@@ -53,7 +53,7 @@ impl LogBounds {
                     self.last = storable(self.last + 1)?;
                     let weight = entry.weight();
                     if weight > MAX_ENTRY_BYTES {
-                        return Err(Refusal::TooLarge { place: self.last, weight });
+                        return Err(Refusal::TooLarge { index: self.last, weight });
                     }
                 }
             }
@@ -128,14 +128,14 @@ impl LogBounds {
         self.decided = decided;
     }
 
-    fn check_not_before_base(&self, place: u64) -> Result<(), Refusal> {
-        if place < self.base { Err(Refusal::Baseless(self.base)) } else { Ok(()) }
+    fn check_not_before_base(&self, index: u64) -> Result<(), Refusal> {
+        if index < self.base { Err(Refusal::Baseless(self.base)) } else { Ok(()) }
     }
 }
 
 /// Returns the index if SQLite can store it. SQLite's numbers end at 2^63 - 1.
-fn storable(place: u64) -> Result<u64, Refusal> {
-    if place > 0 && i64::try_from(place).is_ok() { Ok(place) } else { Err(Refusal::Place(place)) }
+fn storable(index: u64) -> Result<u64, Refusal> {
+    if index > 0 && i64::try_from(index).is_ok() { Ok(index) } else { Err(Refusal::Index(index)) }
 }
 
 #[cfg(test)]
@@ -143,7 +143,7 @@ mod tests {
     use std::sync::Arc;
 
     use bytes::Bytes;
-    use history::{Applied, Config, Entry, HistoryId, Lineage, RunningHash, Snapshot};
+    use history::{Config, DedupTable, Entry, HistoryId, Lineage, RunningHash, Snapshot};
 
     use super::*;
 
@@ -155,7 +155,7 @@ mod tests {
     fn snapshot(index: u64) -> Box<Snapshot<PeerId>> {
         let peer = PeerId::new(uuid::Uuid::from_u128(9));
         let config = Config { voters: vec![peer], tie_breaker: peer, fork: None };
-        let (hash, applied, state) = (RunningHash::default(), Applied::default(), Bytes::new());
+        let (hash, applied, state) = (RunningHash::default(), DedupTable::default(), Bytes::new());
         let lineage = Lineage::known_from(1, HistoryId::founded(peer));
         Box::new(Snapshot { index, hash, lineage, config, config_index: 1, applied, state })
     }
@@ -227,7 +227,7 @@ mod tests {
     #[test]
     fn no_place_is_beyond_what_can_be_stored() {
         for index in [0, u64::MAX] {
-            assert_eq!(extent(0, 0).after(&[restart(index)]), Err(Refusal::Place(index)));
+            assert_eq!(extent(0, 0).after(&[restart(index)]), Err(Refusal::Index(index)));
         }
     }
 
@@ -235,6 +235,6 @@ mod tests {
     fn an_entry_that_could_not_be_encoded_is_refused() {
         let entry = Arc::new(Entry::Note { tag: 1, body: Bytes::from(vec![0; MAX_ENTRY_BYTES]) });
         let refusal = extent(0, 0).after(&[Op::Append { after: 0, entries: vec![entry].into() }]).unwrap_err();
-        assert!(matches!(refusal, Refusal::TooLarge { place: 1, .. }), "{refusal}");
+        assert!(matches!(refusal, Refusal::TooLarge { index: 1, .. }), "{refusal}");
     }
 }

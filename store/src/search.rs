@@ -307,33 +307,33 @@ fn update_chunk(
     history: &Connection,
     peer: PeerId,
     cuts: u64,
-    places: std::ops::Range<u64>,
+    numbers: std::ops::Range<u64>,
     erasing: &BTreeSet<MessageId>,
 ) -> Result<u64, Failure> {
     let unread = |error: rusqlite::Error| Failure::History(error.into());
     let sql = "SELECT idx, text, session, number FROM entries WHERE idx > ? AND idx <= ? AND session IS NOT NULL
                ORDER BY idx LIMIT ?";
     let mut statement = history.prepare_cached(sql).map_err(unread)?;
-    let mut rows = statement.query([places.start, places.end, CHUNK as u64].map(Unsigned)).map_err(unread)?;
+    let mut rows = statement.query([numbers.start, numbers.end, CHUNK as u64].map(Unsigned)).map_err(unread)?;
     let transaction = index.transaction().map_err(Failure::Index)?;
-    let mut upto = places.end;
+    let mut upto = numbers.end;
     let mut taken = 0;
     while let Some(row) = rows.next().map_err(unread)? {
-        let place = columns::index(row).map_err(Failure::History)?.number();
+        let number = columns::index(row).map_err(Failure::History)?.number();
         let text: String = row.get(1).map_err(unread)?;
         let session = displaced::session(row.get(2).map_err(unread)?);
         let id = MessageId { session, number: unsigned::column(row, 3).map_err(unread)? };
         if erasing.contains(&id) {
-            note_erased(&transaction, place).map_err(Failure::Index)?;
+            note_erased(&transaction, number).map_err(Failure::Index)?;
         } else {
             let mut add =
                 transaction.prepare_cached("INSERT INTO words (rowid, said) VALUES (?, ?)").map_err(Failure::Index)?;
-            add.execute(params![Unsigned(place), tokens(&text)]).map_err(Failure::Index)?;
+            add.execute(params![Unsigned(number), tokens(&text)]).map_err(Failure::Index)?;
         }
         taken += 1;
         // The query has reached its limit, so the range may have more messages.
         if taken == CHUNK {
-            upto = place;
+            upto = number;
         }
     }
     cover(&transaction, peer, cuts, upto).map_err(Failure::Index)?;
@@ -368,9 +368,9 @@ fn erase(index: &mut Connection, history: &Connection, peer: PeerId, plan: &Plan
     let upto = covered(index, peer, cuts)?;
     let transaction = index.transaction()?;
     let indexed = forgotten(&transaction, cuts)? + 1..=upto;
-    for (place, _) in plan.entries().filter(|(place, _)| indexed.contains(place)) {
-        remove_lines(&transaction, history, place - 1, place)?;
-        note_erased(&transaction, place)?;
+    for (number, _) in plan.entries().filter(|(number, _)| indexed.contains(number)) {
+        remove_lines(&transaction, history, number - 1, number)?;
+        note_erased(&transaction, number)?;
     }
     transaction.commit()?;
     // The removal must be on the disk before the history loses the words, which nothing could name afterwards.
@@ -386,16 +386,16 @@ fn remove_lines(index: &Connection, history: &Connection, after: u64, last: u64)
     let mut remove = index.prepare_cached("INSERT INTO words (words, rowid, said) VALUES ('delete', ?, ?)")?;
     let mut rows = lines.query([after, last].map(Unsigned))?;
     while let Some(row) = rows.next()? {
-        let place: i64 = row.get(0)?;
-        if !is_erased.exists([place])? {
-            remove.execute(params![place, tokens(&row.get::<_, String>(1)?)])?;
+        let number: i64 = row.get(0)?;
+        if !is_erased.exists([number])? {
+            remove.execute(params![number, tokens(&row.get::<_, String>(1)?)])?;
         }
     }
     Ok(())
 }
 
-fn note_erased(index: &Connection, place: u64) -> rusqlite::Result<()> {
-    index.prepare_cached("INSERT OR IGNORE INTO erased VALUES (?)")?.execute([Unsigned(place)]).map(drop)
+fn note_erased(index: &Connection, number: u64) -> rusqlite::Result<()> {
+    index.prepare_cached("INSERT OR IGNORE INTO erased VALUES (?)")?.execute([Unsigned(number)]).map(drop)
 }
 
 /// Returns the index up to which all messages have been removed.
@@ -425,14 +425,14 @@ fn find(index: &Connection, history: &Connection, query: &Query<'_>) -> Result<P
     let sql = "SELECT rowid FROM words WHERE words MATCH ? AND rowid < ? ORDER BY rowid DESC";
     let mut statement = index.prepare_cached(sql).map_err(Failure::Index)?;
     let mut answer = Answer { limit: query.limit, ..Answer::default() };
-    let mut take = |place: i64| -> columns::Result<bool> {
+    let mut take = |number: i64| -> columns::Result<bool> {
         let mut statement = history.prepare_cached(&format!("SELECT {ENTRY} FROM entries WHERE idx = ?"))?;
-        statement.query([place])?.next()?.map_or(Ok(true), |row| query.offer(row, &mut answer))
+        statement.query([number])?.next()?.map_or(Ok(true), |row| query.offer(row, &mut answer))
     };
-    let places = statement.query_map(params![terms.join(" "), query.before], |row| row.get(0));
-    for place in places.map_err(Failure::Index)? {
-        let place = place.map_err(Failure::Index)?;
-        let has_room = take(place).map_err(Failure::History)?;
+    let numbers = statement.query_map(params![terms.join(" "), query.before], |row| row.get(0));
+    for number in numbers.map_err(Failure::Index)? {
+        let number = number.map_err(Failure::Index)?;
+        let has_room = take(number).map_err(Failure::History)?;
         if !has_room {
             break;
         }

@@ -11,7 +11,7 @@
 //! The application's state is not included, because it has a column of its own.
 
 use bytes::Bytes;
-use history::{Applied, Config, HistoryId, Lineage, RunningHash, SessionRow, Snapshot};
+use history::{Config, DedupTable, HistoryId, Lineage, RunningHash, SessionRow, Snapshot};
 use overlay::{DecodeError, PeerId};
 
 /// The most sessions in one piece, at 40 bytes each.
@@ -49,7 +49,7 @@ pub(super) fn decode(
     while !bytes.is_empty() {
         rows.extend(overlay::decode::<Vec<SessionRow>>(pop(&mut bytes)?).ok()?);
     }
-    let applied = Applied::from_rows(floor, rows);
+    let applied = DedupTable::from_rows(floor, rows);
     let snapshot = Snapshot { index, hash, lineage, config, config_index, applied, state };
     // Bytes that are cut off between two pieces decode without an error, so only the count reveals that.
     (snapshot.applied.len() as u64 == count).then_some(snapshot)
@@ -90,7 +90,7 @@ mod tests {
 
     fn snapshot(sessions: u64) -> Snapshot<PeerId> {
         let peer = PeerId::new(Uuid::from_u128(9));
-        let mut applied = Applied::default();
+        let mut applied = DedupTable::default();
         for index in 1..=sessions {
             let id = MessageId { session: Session::new(Uuid::from_u128(u128::from(index * 7919 % 65_537))), number: 0 };
             applied.apply(

@@ -25,7 +25,7 @@ use async_channel::Receiver;
 use bytes::Bytes;
 use group::{HistoryError, Page, Timestamp};
 use history::{
-    Applied, Ballot, Config, Entry, HistoryId, Index, Lineage, LogRecord, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES,
+    Ballot, Config, DedupTable, Entry, HistoryId, Index, Lineage, LogRecord, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES,
     MessageId, Op, RunningHash, Session, Snapshot, Write,
 };
 use overlay::PeerId;
@@ -90,7 +90,7 @@ fn ballot(round: u64) -> Ballot<PeerId> {
 
 fn snapshot(index: u64) -> Box<Snapshot<PeerId>> {
     let config = Config { voters: vec![peer()], tie_breaker: peer(), fork: None };
-    let mut applied = Applied::default();
+    let mut applied = DedupTable::default();
     applied.apply(&LogRecord { id: MessageId { number: 0, ..message_id(0) }, ..waiting(index) }, index);
     Box::new(Snapshot {
         index,

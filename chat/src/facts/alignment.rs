@@ -1,6 +1,6 @@
 //! Makes sure that somebody whose account was removed stays out, even in a group with members of version 0.1.2.
 //!
-//! Every version understands the released set of facts, while older versions only pass on the extended set. Shutting
+//! Every version understands the basic set of facts, while older versions only pass on the extended set. Shutting
 //! out Ben, who has an account, takes a fact in each:
 //!
 //! - The revocation (released) ends his registration, without which his token does not work. All versions obey it, but

@@ -1,6 +1,6 @@
 //! The two sets of facts, and what follows from them. Members that have taken the same facts, in any order, agree.
 //!
-//! The *released* set is that of version 0.1.1, whose kinds and size are fixed. The *extended* set takes everything
+//! The *basic* set is that of version 0.1.1, whose kinds and size are fixed. The *extended* set takes everything
 //! else.
 //!
 //! Suppose that Ana retracts a message while her member is cut off. The retraction must take effect at once, and hold
@@ -48,7 +48,7 @@ use crate::messages::topic::Topic;
 /// The number of buckets of each set. The extended one has more, because it has no limit.
 const BUCKETS: (usize, usize) = (64, 256);
 
-/// The most facts about messages that a member adds to the released set. It takes twice as many from others, so that
+/// The most facts about messages that a member adds to the basic set. It takes twice as many from others, so that
 /// members who filled the last places at the same time still agree.
 const MAX_MESSAGE_FACTS: usize = 100_000;
 
@@ -74,7 +74,7 @@ pub(crate) enum Change {
 pub(crate) struct Facts {
     basic: Gossip<Fact>,
     extended: Gossip<EncodedFact>,
-    /// The number of released facts about messages.
+    /// The number of basic facts about messages.
     message_facts: usize,
     hidden: Hidden,
     guests: Arc<Guests>,
@@ -178,7 +178,7 @@ impl Facts {
 
     // New facts.
 
-    /// Takes a released fact from anywhere. Returns true if it is news.
+    /// Takes a basic fact from anywhere. Returns true if it is news.
     pub(crate) fn learn(&mut self, fact: &Fact, actions: &mut Actions, now: Instant) -> bool {
         match fact {
             Fact::Access(generation, access) if self.guests.supersedes(*generation, access) => return false,

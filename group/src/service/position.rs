@@ -16,7 +16,7 @@
 use std::io::{self, Read, Write};
 
 use history::{
-    Applied, Entries, Entry, HistoryId, Index, Lineage, Log, LogRecord, MessageId, RunningHash, Session, SessionRow,
+    DedupTable, Entries, Entry, HistoryId, Index, Lineage, Log, LogRecord, MessageId, RunningHash, Session, SessionRow,
     Snapshot,
 };
 use overlay::PeerId;
@@ -40,7 +40,7 @@ pub struct Position {
 #[derive(Clone, Debug, Default)]
 pub struct Progress {
     position: Position,
-    applied: Applied,
+    applied: DedupTable,
 }
 
 /// What follows a [`Position`].
@@ -166,7 +166,7 @@ impl Progress {
             let (session, next, last, lamport) = take::<([u8; 16], _, _, _), 40>(from)?;
             Ok(SessionRow { session: Session::new(Uuid::from_bytes(session)), next, last, lamport })
         });
-        Ok(Self { position, applied: Applied::from_rows(floor, rows.collect::<io::Result<Vec<_>>>()?) })
+        Ok(Self { position, applied: DedupTable::from_rows(floor, rows.collect::<io::Result<Vec<_>>>()?) })
     }
 
     /// Writes the deduplication table. A snapshot of the state needs it, or a member that starts from that snapshot

@@ -21,7 +21,7 @@ pub const MAX_APPLIED_SESSIONS: usize = 65_536;
 /// have applied it before, so it never applies it again. The floor is a Lamport time and not the time in the session's
 /// id, because a clock may be wrong by decades.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Applied {
+pub struct DedupTable {
     limit: usize,
     floor: u64,
     sessions: BTreeMap<Session, Row>,
@@ -97,13 +97,13 @@ pub struct SessionRow {
     pub lamport: u64,
 }
 
-impl Default for Applied {
+impl Default for DedupTable {
     fn default() -> Self {
         Self::with_limit(MAX_APPLIED_SESSIONS)
     }
 }
 
-impl Applied {
+impl DedupTable {
     /// Creates an empty table of at most `limit` sessions. All members of a group must use the same limit.
     pub(crate) fn with_limit(limit: usize) -> Self {
         Self { limit: limit.max(1), floor: 0, sessions: BTreeMap::new(), by_last: BTreeSet::new() }
@@ -266,7 +266,7 @@ mod tests {
 
     #[test]
     fn a_session_is_applied_in_order_and_each_record_once() {
-        let mut table = Applied::default();
+        let mut table = DedupTable::default();
         let verdicts = [(0, 1), (0, 1), (2, 3), (1, 2), (1, 2)].map(|(n, t)| table.apply(&record(1, n, t), t));
         use Verdict::{Applied as Yes, Early, Repeated};
         assert_eq!(verdicts, [Yes, Repeated, Early, Yes, Repeated]);
@@ -274,7 +274,7 @@ mod tests {
 
     #[test]
     fn what_was_forgotten_is_never_applied_again() {
-        let mut table = Applied::with_limit(2);
+        let mut table = DedupTable::with_limit(2);
         for (session, lamport) in [(1, 10), (2, 20), (3, 30)] {
             assert_eq!(table.apply(&record(session, 0, lamport), lamport), Verdict::Applied);
         }
@@ -289,7 +289,7 @@ mod tests {
 
     #[test]
     fn without_a_floor_a_forgotten_record_would_be_applied_twice() {
-        let mut broken = Applied::with_limit(1);
+        let mut broken = DedupTable::with_limit(1);
         assert_eq!(broken.apply(&record(1, 0, 1), 1), Verdict::Applied);
         assert_eq!(broken.apply(&record(2, 0, 2), 2), Verdict::Applied);
         broken.floor = 0;
@@ -298,10 +298,10 @@ mod tests {
 
     #[test]
     fn a_snapshot_is_the_same_table() {
-        let mut table = Applied::default();
+        let mut table = DedupTable::default();
         for n in 0..5 {
             table.apply(&record(u128::from(n % 2), n / 2, n + 1), n + 1);
         }
-        assert_eq!(Applied::from_rows(table.floor(), table.rows()), table);
+        assert_eq!(DedupTable::from_rows(table.floor(), table.rows()), table);
     }
 }

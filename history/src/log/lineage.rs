@@ -29,8 +29,8 @@ impl<P> Default for Lineage<P> {
 
 impl<P: Peer> Lineage<P> {
     /// Returns a lineage that knows only the history at this index.
-    pub fn known_from(place: u64, history_id: HistoryId<P>) -> Self {
-        Self(vec![(place, history_id)])
+    pub fn known_from(index: u64, history_id: HistoryId<P>) -> Self {
+        Self(vec![(index, history_id)])
     }
 
     /// Returns the history at the end of the log, or `None` if the log has not begun.
@@ -44,13 +44,13 @@ impl<P: Peer> Lineage<P> {
     }
 
     /// Returns the history at an index, if it is known.
-    pub fn at(&self, place: u64) -> Option<HistoryId<P>> {
-        self.0.iter().rev().find(|(from, _)| *from <= place).map(|(_, history_id)| *history_id)
+    pub fn at(&self, index: u64) -> Option<HistoryId<P>> {
+        self.0.iter().rev().find(|(from, _)| *from <= index).map(|(_, history_id)| *history_id)
     }
 
     /// Returns true if logs of both lineages are the same up to this index, as far as they reach.
-    pub fn agrees(&self, other: &Self, place: u64) -> bool {
-        self.at(place) == other.at(place)
+    pub fn agrees(&self, other: &Self, index: u64) -> bool {
+        self.at(index) == other.at(index)
     }
 
     /// Returns the index up to which logs of both lineages are the same, as far as they reach. Returns `u64::MAX` for

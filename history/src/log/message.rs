@@ -263,7 +263,7 @@ pub struct Snapshot<P> {
     /// The index of the configuration.
     pub config_index: u64,
     /// The deduplication table at that index.
-    pub applied: crate::Applied,
+    pub applied: crate::DedupTable,
     /// The application's state, folded from the same entries. Opaque here, at most
     /// [`MAX_STATE_BYTES`](crate::MAX_STATE_BYTES) long.
     pub state: Bytes,

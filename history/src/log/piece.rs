@@ -53,7 +53,7 @@ impl<P> Piece<P> {
     }
 
     /// Returns the single entries, each with its index. The first one stands at `first`.
-    pub fn places(&self, first: Index) -> impl Iterator<Item = (Index, Arc<Entry<P>>)> {
+    pub fn indexed_entries(&self, first: Index) -> impl Iterator<Item = (Index, Arc<Entry<P>>)> {
         (first.number()..).filter_map(Index::new).zip(self.entries())
     }
 

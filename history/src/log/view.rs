@@ -14,7 +14,7 @@ use super::paxos::leader::Leading;
 use super::quorum::QuorumRule;
 use super::reconfiguration::{fixed, pending};
 use super::{DiskState, Entries, Lineage, Log, LogStatus, within_message};
-use crate::{Applied, Ballot, Batch, Earliest as _, HistoryId, Index, Session, Verdict};
+use crate::{Ballot, Batch, DedupTable, Earliest as _, HistoryId, Index, Session, Verdict};
 
 impl<P: Peer> Log<P> {
     /// Returns the member that this log belongs to.
@@ -357,7 +357,7 @@ impl<P: Peer> Log<P> {
     }
 
     /// Returns the deduplication table after the decided entries.
-    pub fn applied(&self) -> &Applied {
+    pub fn applied(&self) -> &DedupTable {
         self.replica.prefix().applied()
     }
 

@@ -113,7 +113,7 @@ impl Check {
     pub(crate) fn event(&mut self, id: Id, log: &Log<Id>, event: &LogEvent<Id>) {
         match event {
             LogEvent::Decided { index, piece, applies } => {
-                let places = piece.places(*index);
+                let places = piece.indexed_entries(*index);
                 places.for_each(|(index, entry)| self.note_decided(id, log, index.number(), &entry, *applies));
             }
             LogEvent::Undecided { index, .. } => {

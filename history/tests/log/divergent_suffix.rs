@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use history::{
-    Applied, Ballot, Config, Durable, Entries, Entry, HistoryId, Lineage, Log, LogConfig, LogMessage, Prepare,
+    Ballot, Config, DedupTable, Durable, Entries, Entry, HistoryId, Lineage, Log, LogConfig, LogMessage, Prepare,
     RunningHash, Snapshot,
 };
 
@@ -103,7 +103,7 @@ fn what_was_set_aside_before_a_snapshot_is_still_promised() {
         lineage: Lineage::known_from(1, HISTORY_ID),
         config: Config { voters: vec![3, 4, 5], tie_breaker: 3, fork: None },
         config_index: 1,
-        applied: Applied::default(),
+        applied: DedupTable::default(),
         state: Bytes::new(),
     };
     let divergent_suffix = (0..4).map(|number| Arc::new(Entry::Record(record(7, number)))).collect::<Vec<_>>().into();

@@ -8,8 +8,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use history::{
-    Applied, Ballot, CatchUpBatch, Config, Durable, Entries, Entry, Fork, HistoryId, Index, Log, LogConfig, LogMessage,
-    LogRecord, Promise, RunningHash, Snapshot,
+    Ballot, CatchUpBatch, Config, DedupTable, Durable, Entries, Entry, Fork, HistoryId, Index, Log, LogConfig,
+    LogMessage, LogRecord, Promise, RunningHash, Snapshot,
 };
 
 use crate::lost::converse_but;
@@ -50,7 +50,7 @@ fn divergent_suffix(len: u64) -> Durable<u8> {
 
 /// Returns the disk of a voter that has jumped to a snapshot of a decided log.
 fn jumped_to(decided: &[Arc<Entry<u8>>]) -> Durable<u8> {
-    let (index, entries, mut applied) = (decided.len() as u64, Entries::from(decided.to_vec()), Applied::default());
+    let (index, entries, mut applied) = (decided.len() as u64, Entries::from(decided.to_vec()), DedupTable::default());
     applied.fold_all(&entries, 0);
     let whole = Durable { decided: index, entries, ..Durable::default() };
     let log = Log::restore(0, LogConfig::default(), whole, start());

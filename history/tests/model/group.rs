@@ -125,7 +125,7 @@ impl World {
         while let Some(event) = log.poll_event() {
             match event {
                 LogEvent::Decided { index, piece, .. } => {
-                    piece.places(index).for_each(|(index, entry)| self.see_decided(index, entry));
+                    piece.indexed_entries(index).for_each(|(index, entry)| self.see_decided(index, entry));
                 }
                 LogEvent::Alarm(_) => self.broken = Some("an alarm"),
                 _ => {}

@@ -204,7 +204,7 @@ impl World {
             }
             match event {
                 LogEvent::Decided { index, piece, .. } => {
-                    let places = piece.places(index);
+                    let places = piece.indexed_entries(index);
                     places.for_each(|(index, entry)| self.facts.decided(id, log, &before, index, entry));
                 }
                 LogEvent::Undecided { index, .. } => {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
-use history::{Applied, HistoryId};
+use history::{DedupTable, HistoryId};
 use overlay::PeerId;
 
 use super::Verdict;
@@ -23,7 +23,7 @@ impl Tables {
     /// # Errors
     ///
     /// Another has another, of the same log.
-    pub fn note(&mut self, run: u32, at: (HistoryId<PeerId>, u64), table: &Applied) -> Verdict {
+    pub fn note(&mut self, run: u32, at: (HistoryId<PeerId>, u64), table: &DedupTable) -> Verdict {
         if self.at.insert(run, at) == Some(at) {
             return Ok(());
         }
@@ -51,8 +51,8 @@ mod tests {
     use super::super::forged::{history_id, line};
     use super::*;
 
-    fn table(lines: u64) -> Applied {
-        let mut table = Applied::default();
+    fn table(lines: u64) -> DedupTable {
+        let mut table = DedupTable::default();
         for number in 0..lines {
             let record = LogRecord {
                 id: line(number),

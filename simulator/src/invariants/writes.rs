@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use group::Group;
-use history::{Applied, Entry, HistoryId, Index, Log, MessageId, Pool};
+use history::{DedupTable, Entry, HistoryId, Index, Log, MessageId, Pool};
 use overlay::PeerId;
 
 use super::Verdict;
@@ -25,7 +25,7 @@ pub struct Writes {
 /// The lines in the log of the first process that was seen in a history.
 #[derive(Debug)]
 struct Inheritance {
-    decided: Applied,
+    decided: DedupTable,
     undecided: BTreeSet<MessageId>,
 }
 

@@ -15,7 +15,7 @@
 
 use std::collections::BTreeMap;
 
-use history::{Applied, Batch, History, Session};
+use history::{Batch, DedupTable, History, Session};
 use overlay::PeerId;
 
 use crate::group::outbox::Outbox;
@@ -66,7 +66,7 @@ impl StoredWrites {
 
     /// Deletes the batches that a newly installed snapshot covers, since no confirmation will come for them. `applied`
     /// has the number of the next record that the log expects of each session.
-    pub(super) fn forget_applied(&mut self, applied: &Applied, outbox: &mut Outbox) {
+    pub(super) fn forget_applied(&mut self, applied: &DedupTable, outbox: &mut Outbox) {
         self.batches.retain(|span, _| {
             let is_covered = span.end <= applied.next(span.session);
             if is_covered {

@@ -24,7 +24,7 @@ use crate::log::merge::switch::{HistorySwitch, Progress, Request};
 use crate::log::message::{Beat, CatchUpBatch, LogMessage, LogStatus, Snapshot, SnapshotPiece, dropped};
 use crate::log::peers::{HistorySource, Peers};
 use crate::log::replica::{AcceptedLog, Replica};
-use crate::{Applied, HistoryId};
+use crate::{DedupTable, HistoryId};
 
 /// What became of a batch of decided entries.
 #[must_use]
@@ -388,7 +388,7 @@ impl<P: Peer> Learner<'_, P> {
             return false;
         }
         let PartialSnapshot { rows, floor, state, .. } = partial;
-        let applied = Applied::from_rows(floor, rows);
+        let applied = DedupTable::from_rows(floor, rows);
         let snapshot = Snapshot { index, hash, lineage, config, config_index, applied, state };
         let installs = self.switch_to(history_id, from).is_none();
         if installs {

@@ -25,7 +25,7 @@ use crate::log::paxos::leader::Leading;
 use crate::log::paxos::prepare::Preparing;
 use crate::log::peers::doubts::{Doubted, Inquiry};
 use crate::log::replica::Replica;
-use crate::{Applied, Ballot};
+use crate::{Ballot, DedupTable};
 
 /// Whether the election names a given peer as the leader.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -50,7 +50,7 @@ pub(crate) struct Lead<P> {
     pub(crate) is_held_back: bool,
     /// The deduplication table after the whole log, decided or not. It has the number of each author's next message, so
     /// that none is proposed twice. Only a leader keeps it up to date.
-    pub(super) proposed: Option<Applied>,
+    pub(super) proposed: Option<DedupTable>,
     /// True if the group has a fixed number of voters, and this peer began to lead a log that already had the undecided
     /// fork of an earlier ballot.
     pub(super) found_fork: bool,
@@ -167,7 +167,7 @@ impl<P: Peer> Lead<P> {
     }
 
     /// Returns the deduplication table after all proposed entries, if this peer has led.
-    pub(crate) fn proposed(&self) -> Option<&Applied> {
+    pub(crate) fn proposed(&self) -> Option<&DedupTable> {
         self.proposed.as_ref()
     }
 

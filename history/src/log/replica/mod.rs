@@ -55,7 +55,7 @@ use crate::log::quorum::QuorumRule;
 use crate::log::replica::acceptor::Acceptor;
 use crate::log::replica::prefix::{Prefix, within_message};
 use crate::log::replica::snapshots::Snapshots;
-use crate::{Applied, Ballot, HistoryId, Index};
+use crate::{Ballot, DedupTable, HistoryId, Index};
 
 /// The copy of the log at one peer. It does no I/O, but adds each change to the next batch for the disk.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -181,7 +181,7 @@ impl<P: Peer> Replica<P> {
 
     /// Returns the deduplication table, which has the number of each author's next message, as it would be if the whole
     /// tail were decided.
-    pub(crate) fn applied_to_all(&self) -> Applied {
+    pub(crate) fn applied_to_all(&self) -> DedupTable {
         let mut table = self.prefix.applied().clone();
         for (index, piece) in self.acceptor.tail().indexed(self.acceptor.tail_start()) {
             table.fold(piece, index);

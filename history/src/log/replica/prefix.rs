@@ -28,7 +28,7 @@ use crate::log::limits::{MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES};
 use crate::log::lineage::Lineage;
 use crate::log::message::{CatchUpBatch, Snapshot};
 use crate::log::piece::Piece;
-use crate::{Applied, Eraser, HistoryId};
+use crate::{DedupTable, Eraser, HistoryId};
 
 /// The decided entries in memory, and a summary of those before them.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -40,7 +40,7 @@ pub(crate) struct Prefix<P> {
     /// The running hash at `base`.
     base_hash: RunningHash,
     /// The deduplication table at `base`.
-    base_applied: Applied,
+    base_applied: DedupTable,
     /// The entries after `base`.
     entries: Entries<P>,
     /// The running hash at the end of each piece. One within a piece is computed when it is needed.
@@ -50,7 +50,7 @@ pub(crate) struct Prefix<P> {
     /// The last configuration at or before `base`, and all later ones, by index.
     configs: BTreeMap<u64, Config<P>>,
     /// The deduplication table after all entries.
-    applied: Applied,
+    applied: DedupTable,
 }
 
 /// A decided configuration, and the index of its entry.
@@ -65,12 +65,12 @@ impl<P: Peer> Prefix<P> {
             lineage: Lineage::default(),
             base: 0,
             base_hash: RunningHash::default(),
-            base_applied: Applied::default(),
+            base_applied: DedupTable::default(),
             entries: Entries::default(),
             checkpoints: VecDeque::new(),
             lookahead: Lookahead::new(),
             configs: BTreeMap::new(),
-            applied: Applied::default(),
+            applied: DedupTable::default(),
         }
     }
 
@@ -251,7 +251,7 @@ impl<P: Peer> Prefix<P> {
     }
 
     /// Returns the deduplication table after all entries.
-    pub(crate) fn applied(&self) -> &Applied {
+    pub(crate) fn applied(&self) -> &DedupTable {
         &self.applied
     }
 

@@ -28,7 +28,7 @@ fn states(world: &World) -> Vec<Option<ProposalState>> {
     minds.map(|group| group.proposals().first().map(|proposal| proposal.state)).collect()
 }
 
-fn tables(world: &World) -> Vec<history::Applied> {
+fn tables(world: &World) -> Vec<history::DedupTable> {
     let minds = world.running().into_iter().filter_map(|host| world.group(host));
     minds.map(|group| group.history().log().applied().clone()).collect()
 }

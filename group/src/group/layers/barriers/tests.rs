@@ -1,4 +1,4 @@
-//! Tests which answers a reader takes. The leader's part needs a whole group, and is in `group/tests/authority.rs`.
+//! Tests which answers a reader takes. The leader's part needs a whole group, and is in `group/src/group/tests/authority.rs`.
 
 use history::LogConfig;
 use uuid::Uuid;

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 
 use super::*;
-use crate::Applied;
+use crate::DedupTable;
 use crate::log::entries::Entries;
 use crate::log::entry::{Config, Entry, Fork};
 use crate::log::piece::Piece;
@@ -47,7 +47,7 @@ fn snapshot(prefix: &Prefix<u8>, index: u64) -> Snapshot<u8> {
         lineage,
         config: prefix.config_at(index).unwrap().config.clone(),
         config_index: 1,
-        applied: Applied::default(),
+        applied: DedupTable::default(),
         state: Bytes::new(),
     }
 }
