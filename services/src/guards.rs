@@ -14,6 +14,8 @@ use tracing::info;
 
 use crate::output::{Outbox, Output, ServiceAction};
 
+const LOG_TARGET: &str = "member::guards";
+
 /// The guards that the application has asked for or still has, and what it has been told about the lease.
 #[derive(Clone, Debug, Default)]
 pub struct Guards {
@@ -130,10 +132,10 @@ fn log_change(old: Option<Ballot<PeerId>>, new: Option<Ballot<PeerId>>, group: &
         } else {
             "it was not renewed in time"
         };
-        info!(holder, fence = fence_text(ballot), reason, "the lease has ended");
+        info!(target: LOG_TARGET, holder, fence = fence_text(ballot), reason, "the lease has ended");
     }
     if let Some(ballot) = new {
-        info!(holder, fence = fence_text(ballot), "the lease is granted");
+        info!(target: LOG_TARGET, holder, fence = fence_text(ballot), "the lease is granted");
     }
 }
 

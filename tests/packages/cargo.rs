@@ -100,11 +100,11 @@ fn the_libraries_can_be_packaged() {
         "folkmoot",
         "group",
         "history",
-        "keyspace",
         "member",
         "node",
         "overlay",
         "secure",
+        "services",
         "store",
         "transport",
     ];

@@ -9,8 +9,6 @@ use history::MessageId;
 use overlay::PeerId;
 
 use super::Member;
-#[cfg(doc)]
-use crate::output::{AppAction, DiskAction};
 use crate::output::{Observation, Output};
 
 impl Member {

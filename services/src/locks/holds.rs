@@ -35,6 +35,8 @@ use crate::keyspace::{Command, MAX_SESSIONS, Outcome, Refusal, Session, SessionI
 use crate::output::response::{LockError, LockEvent};
 use crate::output::{Outbox, Output, ServiceAction};
 
+const LOG_TARGET: &str = "member::locks::holds";
+
 /// The most handles that wait to be resumed, and the most that wait to be released. It bounds what callers with made-up
 /// handles can pile up, and is well above the limit on a group's sessions.
 const MAX_RETURNING: usize = 2 * MAX_SESSIONS;
@@ -174,7 +176,7 @@ impl Holds {
         let Some((&request, hold)) = self.find(id) else { return };
         let Some(ticket @ Ticket { phase: Phase::Sent, .. }) = &mut hold.ticket else { return };
         if let Outcome::Refused(refusal) = outcome {
-            info!(lock = hold.terms.name, reason = refusal.to_string(), "a lock is refused");
+            info!(target: LOG_TARGET, lock = hold.terms.name, reason = refusal.to_string(), "a lock is refused");
             self.holds.remove(&request);
             outbox.push_back(Output::App(ServiceAction::Lock(request, LockEvent::Failed(refusal.into()))));
         } else {
@@ -233,7 +235,7 @@ impl Holds {
     }
 
     /// Returns the handle and the terms of a hold that has been granted.
-    pub(crate) fn granted(&self, request: u64) -> Option<(SessionId, &Terms)> {
+    pub fn granted(&self, request: u64) -> Option<(SessionId, &Terms)> {
         let hold = self.holds.get(&request)?;
         if hold.is_granted() { Some((hold.session()?, &hold.terms)) } else { None }
     }
@@ -242,7 +244,7 @@ impl Holds {
     fn poll_holds(&mut self, renewals: &mut Renewals, cx: &mut Context) {
         self.holds.retain(|request, hold| {
             if let Some(failure) = hold.failure(cx) {
-                info!(lock = hold.terms.name, reason = failure.to_string(), "a lock is refused");
+                info!(target: LOG_TARGET, lock = hold.terms.name, reason = failure.to_string(), "a lock is refused");
                 // Its `Lock` may still be confirmed, and would then block the lock until the session expires.
                 hold.discard_ticket(&mut self.to_unlock, cx);
                 cx.outbox.push_back(Output::App(ServiceAction::Lock(*request, LockEvent::Failed(failure))));
@@ -293,7 +295,7 @@ impl Holds {
             // granted it the lock with a token of its own.
             if !cx.is_renumbered(token) && !handle::predates(id, token) {
                 let terms = session.terms;
-                info!(lock = terms.name, holder = terms.member, fence = fence_text(token), "a lock is resumed");
+                info!(target: LOG_TARGET, lock = terms.name, holder = terms.member, fence = fence_text(token), "a lock is resumed");
                 let ticket = Some(Ticket::new(id, Phase::Resumed, sent));
                 self.holds.insert(request, Hold { terms, if_held: IfHeld::Wait, asked_at, ticket });
                 event = LockEvent::Granted(token, until);
@@ -379,6 +381,6 @@ impl Hold {
     }
 
     fn log_loss(&self, reason: &str) {
-        info!(lock = self.terms.name, holder = self.terms.member, reason, "a lock is lost");
+        info!(target: LOG_TARGET, lock = self.terms.name, holder = self.terms.member, reason, "a lock is lost");
     }
 }

@@ -19,6 +19,8 @@ use tracing::info;
 use crate::guards::fence_text;
 use crate::keyspace::{Command, Condition, Keyspace, Operation, Session, SessionId, Timer};
 
+const LOG_TARGET: &str = "member::locks::transition";
+
 /// The session that a command is about to change.
 pub(super) struct Transition {
     id: SessionId,
@@ -81,7 +83,7 @@ impl Transition {
 /// Logs what has happened to the session that has a lock's fencing token.
 fn log_holder(what: &str, session: &Session) {
     let terms = &session.terms;
-    info!(lock = terms.name, holder = terms.member, fence = session.token().map(fence_text), "{what}");
+    info!(target: LOG_TARGET, lock = terms.name, holder = terms.member, fence = session.token().map(fence_text), "{what}");
 }
 
 /// Logs that a session has joined or left a lock's queue without getting the lock.
@@ -92,7 +94,7 @@ fn log_waiter(command: &Command, Session { terms, .. }: &Session) {
         Command::StepAside(_) => "a waiter for a lock is away, and keeps its place",
         _ => "a caller has stopped waiting for a lock",
     };
-    info!(lock = terms.name, member = terms.member, "{what}");
+    info!(target: LOG_TARGET, lock = terms.name, member = terms.member, "{what}");
 }
 
 /// Logs a change to a client's session, or to the keys that it holds.
@@ -109,5 +111,5 @@ fn log_client(command: &Command, Session { id, terms, create_index, .. }: &Sessi
     };
     // Consul's semaphores name a key after the session that holds it, so the key would give the id away.
     let masked = |key: &String| key.replace(&id.0.to_string(), "SESSION");
-    info!(session = terms.name, member = terms.member, create_index, key = key.map(masked), "{what}");
+    info!(target: LOG_TARGET, session = terms.name, member = terms.member, create_index, key = key.map(masked), "{what}");
 }

@@ -26,6 +26,8 @@ use crate::output::verdict::MissedRun;
 use crate::output::{Outbox, Output};
 use crate::work::shorten;
 
+const LOG_TARGET: &str = "member::claims::misses";
+
 /// The most missed runs on record. Beyond that, the oldest of the largest *family* is dropped, so that a minutely job
 /// hides no daily one. A family is the keys that differ only in their digits.
 const MAX_MISSES: usize = 1_000;
@@ -114,7 +116,7 @@ impl Misses {
     /// Reports that a request has ended without a run.
     pub(super) fn fail(&mut self, request: u64, reason: &str) {
         let Some(run) = self.close(request) else { return };
-        info!(key = run.title(), reason, "a run has not started here");
+        info!(target: LOG_TARGET, key = run.title(), reason, "a run has not started here");
         // One report for each key is enough.
         if !self.known.contains_key(&run.key) {
             self.unsent.insert(run.key);

@@ -43,6 +43,8 @@ use crate::output::{Outbox, Output, ServiceAnswer};
 use crate::read_barrier::ReadBarrier;
 use crate::work::Work;
 
+const LOG_TARGET: &str = "member::claims";
+
 /// The wait for a quorum, after which a stale list of runs is better than none.
 const LIST_TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -143,7 +145,7 @@ impl Claims {
         let Ok(_) = group.label_run(name, id, now) else { return false };
         self.won.insert(request, (key, id));
         self.misses.open(request, key, Some(name.clone()), group, now);
-        info!(key = name.as_str(), claim = %id, "a run is resumed");
+        info!(target: LOG_TARGET, key = name.as_str(), claim = %id, "a run is resumed");
         // The earlier process may have died before it could record the beginning.
         self.begin(request, group);
         true
@@ -165,7 +167,7 @@ impl Claims {
     pub(crate) fn begin(&mut self, request: u64, group: &Group) {
         let was_starting = self.starting.remove(&request);
         if was_starting {
-            info!(key = self.misses.title(request), "a run has begun");
+            info!(target: LOG_TARGET, key = self.misses.title(request), "a run has begun");
         }
         // The log of a group at level 1 has no entry for a beginning.
         if let Some(&claim) = self.won.get(&request)
@@ -216,10 +218,10 @@ impl Claims {
         }
         let (_, id) = claim;
         match state {
-            Some(RunState::Finished(code)) => info!(key, code, claim = %id, "a run has finished"),
-            Some(_) => info!(key, claim = %id, "a run is lost"),
+            Some(RunState::Finished(code)) => info!(target: LOG_TARGET, key, code, claim = %id, "a run has finished"),
+            Some(_) => info!(target: LOG_TARGET, key, claim = %id, "a run is lost"),
             None => {
-                info!(key, claim = %id, "a claim is withdrawn");
+                info!(target: LOG_TARGET, key, claim = %id, "a claim is withdrawn");
                 self.withdrawals.add(claim);
             }
         }
@@ -346,16 +348,16 @@ impl Claims {
     fn note_answer(&mut self, request: u64, key: RunKey, answer: &Result<Verdict, ClaimError>) {
         match answer {
             Ok(Verdict::Won(id)) => {
-                info!(key = self.misses.title(request), claim = %id, "a once-key is won");
+                info!(target: LOG_TARGET, key = self.misses.title(request), claim = %id, "a once-key is won");
                 self.won.insert(request, (key, *id));
                 self.starting.insert(request);
             }
             Ok(Verdict::Taken(run)) => {
-                info!(key = self.misses.title(request), runner = run.runner.as_str(), "a once-key is taken");
+                info!(target: LOG_TARGET, key = self.misses.title(request), runner = run.runner.as_str(), "a once-key is taken");
                 self.misses.close(request);
             }
             Ok(Verdict::TakenLongAgo(_)) => {
-                info!(key = self.misses.title(request), "a once-key is taken");
+                info!(target: LOG_TARGET, key = self.misses.title(request), "a once-key is taken");
                 self.misses.close(request);
             }
             Err(error) => self.misses.fail(request, &reason_for(error)),

@@ -8,6 +8,8 @@ use group::Record;
 use serde::de::DeserializeOwned;
 use tracing::warn;
 
+const LOG_TARGET: &str = "member::claims::rows";
+
 /// Returns the keys and values of one kind of record.
 pub(super) fn read<K: DeserializeOwned, V: DeserializeOwned>(kind: &str, records: &[Record]) -> Vec<(K, V)> {
     let mut rows = Vec::new();
@@ -18,7 +20,7 @@ pub(super) fn read<K: DeserializeOwned, V: DeserializeOwned>(kind: &str, records
         let bytes = [&record.key[..], value].concat();
         match overlay::decode(&bytes) {
             Ok(row) => rows.push(row),
-            Err(error) => warn!(kind, %error, "a stored record of a once-key is damaged"),
+            Err(error) => warn!(target: LOG_TARGET, kind, %error, "a stored record of a once-key is damaged"),
         }
     }
     rows

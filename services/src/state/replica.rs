@@ -21,6 +21,8 @@ use super::watchdog::Watchdog;
 use crate::output::task::{Outcome, Snapshot, Task};
 use crate::output::{Outbox, Output, ServiceAction};
 
+const LOG_TARGET: &str = "member::state::replica";
+
 /// The pause after a snapshot could not be saved or fetched, or the log could not be read.
 const RETRY: Duration = Duration::from_secs(1);
 
@@ -189,7 +191,7 @@ impl Replica {
                 self.is_damaged = false;
                 // After a reset, only the first entries show whether the disk has them all.
                 if snapshot != Snapshot::default() {
-                    info!(index = self.applied.index(), bytes = snapshot.size, "took the state of another member");
+                    info!(target: LOG_TARGET, index = self.applied.index(), bytes = snapshot.size, "took the state of another member");
                     self.warning.clear();
                     self.report(true, group, outbox, now);
                 }
@@ -297,7 +299,7 @@ impl Replica {
                 }
             }
             Some(_) => {
-                warn!("the state followed a history that has given way to another, and is built again");
+                warn!(target: LOG_TARGET, "the state followed a history that has given way to another, and is built again");
                 self.saved = Snapshot::default();
                 self.report(false, group, outbox, now);
                 self.begin(Phase::Loading, Task::Reset, outbox);
@@ -352,7 +354,7 @@ impl Replica {
 
     fn warn(&mut self, warning: String) {
         if self.warning != warning {
-            warn!("{warning}");
+            warn!(target: LOG_TARGET, "{warning}");
             self.warning = warning;
         }
     }

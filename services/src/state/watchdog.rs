@@ -9,6 +9,8 @@ use tracing::{info, warn};
 
 use crate::output::task::Task;
 
+const LOG_TARGET: &str = "member::state::watchdog";
+
 /// The time after which one batch of entries counts as blocked. Its writers have given up by then.
 const APPLY_LIMIT: Duration = Duration::from_secs(10);
 
@@ -47,10 +49,12 @@ impl Watchdog {
         let has_failed = group.machine_fault().is_some();
         let is_blocked = is_overdue && !has_failed;
         match (was_blocked, is_blocked) {
-            (false, true) => warn!("the state machine is blocked, so this member leaves the lead to the others"),
+            (false, true) => {
+                warn!(target: LOG_TARGET, "the state machine is blocked, so this member leaves the lead to the others")
+            }
             // A machine that has failed has not recovered. Its fault is reported instead.
             (true, false) if has_failed => {}
-            (true, false) => info!("the state machine is no longer blocked"),
+            (true, false) => info!(target: LOG_TARGET, "the state machine is no longer blocked"),
             _ => return,
         }
         group.set_machine_blocked(is_blocked);

@@ -50,6 +50,8 @@ pub use crate::check::{CheckKind, CheckRun};
 use crate::guards::{Guards, LeaseState};
 use crate::output::{Outbox, Output, ServiceAction, ServiceAnswer};
 
+const LOG_TARGET: &str = "member::work";
+
 /// The time after which an unchanged candidacy is sent again, because a member that relays it may lose it.
 const REFRESH: Duration = Duration::from_secs(5);
 
@@ -268,7 +270,7 @@ impl Work {
     fn announce(&mut self, candidacy: Candidacy, group: &Group, outbox: &mut Outbox, now: Instant) {
         // A member rests after repeated failures. The warning is given only when a rest begins.
         if candidacy.tier.is_resting() && !self.own_candidacy().is_some_and(|last| last.tier.is_resting()) {
-            warn!("{}", text::escape(&MemberWork::from(&candidacy).to_string()));
+            warn!(target: LOG_TARGET, "{}", text::escape(&MemberWork::from(&candidacy).to_string()));
         }
 
         // Everybody sends to everybody, so the interval grows with the group to keep each member's traffic flat.

@@ -34,6 +34,8 @@ use super::record::{FORGET_AFTER, Failure, Record, STEADY};
 use crate::check::{Check, CheckKind, CheckRun};
 use crate::guards::{Guards, LeaseState};
 
+const LOG_TARGET: &str = "member::work::own";
+
 /// How long a leader without work keeps the lead, so that a program does not lose it between two guards.
 pub(super) const GRACE: Duration = Duration::from_secs(3);
 
@@ -414,7 +416,7 @@ impl Own {
             _ => self.record.fail(failure),
         }
         shorten(&mut self.record.reason);
-        info!(reason = self.record.reason, failures = self.record.failures, "the work has failed");
+        info!(target: LOG_TARGET, reason = self.record.reason, failures = self.record.failures, "the work has failed");
         self.attempt = None;
         self.setback_at = now;
         self.is_missed = true;

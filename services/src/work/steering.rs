@@ -26,6 +26,8 @@ use super::succession::{self, Candidate, Move};
 use super::{Work, own};
 use crate::guards::Guards;
 
+const LOG_TARGET: &str = "member::work::steering";
+
 /// The reason that is shown when a member does not displace a working leader that has joined later.
 const LEADER_WORKS: &str = "the work is running at the leader, and only a higher --priority would move it";
 
@@ -61,7 +63,7 @@ impl Work {
                     return true;
                 }
                 Move::HandOver(heir) if !awaits_work => {
-                    info!(heir = %group.name_of(heir), reason = candidacy.reason, "another member can do the work, so this one hands over");
+                    info!(target: LOG_TARGET, heir = %group.name_of(heir), reason = candidacy.reason, "another member can do the work, so this one hands over");
                     // A program that comes and goes causes no rests. Counting the times that this member gives up the
                     // lead keeps the program from moving the lead each time.
                     if has_no_work {
@@ -169,7 +171,7 @@ impl Work {
         // If the handover comes to nothing, its reason is still there. Without a wait, every poll would begin another.
         self.retry_at = Some(now.instant + group.adaptive_timeout().min(own::GRACE));
         if group.should_yield_to(heir, now.instant) {
-            warn!("this member's disk or link stays slow, so it hands the lead to {}", group.name_of(heir));
+            warn!(target: LOG_TARGET, "this member's disk or link stays slow, so it hands the lead to {}", group.name_of(heir));
         }
         group.hand_over(heir, now);
     }

@@ -18,6 +18,8 @@ use group::fitness::{BottleneckKind, Fitness};
 use overlay::PeerId;
 use tracing::info;
 
+const LOG_TARGET: &str = "member::work::strain";
+
 /// How soon after a move the former host must recover for the work to be the cause, in the group's timeouts. That host
 /// tries its disk only every five timeouts, so it needs this long to show that it is well. A timeout here is
 /// `Group::adaptive_timeout`, the time that an answer may take.
@@ -143,7 +145,7 @@ impl Stay {
         // again before the result is known. If that host stays slow, the blame is lifted.
         let is_work_to_blame = is_alike && (may_recover || arrival.suspects_work());
         if is_work_to_blame && !self.is_work_to_blame {
-            info!(host = %group.name_of(self.host), "the slowness has followed the work, which therefore stays");
+            info!(target: LOG_TARGET, host = %group.name_of(self.host), "the slowness has followed the work, which therefore stays");
         }
         self.is_work_to_blame = is_work_to_blame;
     }

@@ -56,6 +56,8 @@ use crate::chat::Chat;
 use crate::holdback::has_facts;
 use crate::output::{Outbox, Output};
 
+const LOG_TARGET: &str = "member::board";
+
 /// The number of entries after which the position is stored even if no row has changed. A restart reads them again.
 const SAVE_INTERVAL: u64 = 4_096;
 
@@ -92,7 +94,7 @@ impl Board {
         let StoredBoard { checkpoint, losses, mut rows } = match StoredBoard::read(records) {
             Some(stored) => stored,
             None => {
-                warn!("the stored list of alerts cannot be read, and is built again from the history");
+                warn!(target: LOG_TARGET, "the stored list of alerts cannot be read, and is built again from the history");
                 outbox.push_back(Output::Store(stored::delete_all(records)));
                 StoredBoard::default()
             }
@@ -156,7 +158,7 @@ impl Board {
     pub fn poll(&mut self, chat: &Chat, group: &Group, outbox: &mut Outbox, now: Now) -> bool {
         let has_diverged = self.reader.review(group.history().log(), now.instant);
         if has_diverged {
-            info!("the list of alerts is built again for another history");
+            info!(target: LOG_TARGET, "the list of alerts is built again for another history");
             self.needs_rebuild = true;
         }
         if let Some(backfill) = &mut self.backfill {

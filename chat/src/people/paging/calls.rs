@@ -24,6 +24,8 @@ use crate::id::Person;
 use crate::output::{ChatAction, Outbox, Output};
 use crate::private::retention::{UNREAD_LIFETIME, age};
 
+const LOG_TARGET: &str = "member::people::paging::calls";
+
 /// The kind of the rows with the accounts' calls. Each has the time of its last change, and the call unless
 /// that is closed.
 const KIND: &str = "call";
@@ -120,7 +122,7 @@ impl Calls {
                     calls.add(call, subject, Now { instant: now, wall: opened_at });
                 }
                 Ok((id, closed_at, None, _)) => calls.close(id, closed_at),
-                Err(error) => warn!(%error, "a stored call is damaged"),
+                Err(error) => warn!(target: LOG_TARGET, %error, "a stored call is damaged"),
             }
         }
         // What was just read need not be written again. Only the deletions of old closed calls remain to be done.

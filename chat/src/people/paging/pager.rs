@@ -40,6 +40,8 @@ use crate::mention::Audience;
 use crate::output::{ChatAction, Outbox, Output};
 use crate::people::context::Context;
 
+const LOG_TARGET: &str = "member::people::paging::pager";
+
 /// The time between two announcements of a pager's claims, and between two looks at the open calls.
 const TICK: Duration = Duration::from_secs(1);
 
@@ -220,7 +222,7 @@ impl Pager {
         let to = call.to.clone();
         let has_room = self.calls.add(call, subject, cx.now);
         if !has_room {
-            info!(to = to.as_str(), call = %id, reason = "too many calls are open", "a page is given up");
+            info!(target: LOG_TARGET, to = to.as_str(), call = %id, reason = "too many calls are open", "a page is given up");
             self.report_loss(cx.outbox);
         }
         // The owner's calls are due at once.
@@ -376,7 +378,7 @@ fn fallback_for(message: &Message, report: &Report, recipients: &Recipients<'_>,
     {
         let names = Vec::from_iter(alert.description.calls.names(&Audience::default())).join(", ");
         let headline = escape(&alert.description.headline);
-        warn!("an alert calls only {}, and nobody has such a name: {headline}", escape(&names));
+        warn!(target: LOG_TARGET, "an alert calls only {}, and nobody has such a name: {headline}", escape(&names));
     }
     recipients.fallback
 }
