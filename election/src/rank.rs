@@ -1,4 +1,7 @@
 //! The order in which members should lead.
+//!
+//! In a bully election the highest reachable member wins, so all members must compare any two of them alike. If Ana
+//! founds a group and Ben joins it, Ana leads. If Ben was started with a higher `--priority`, he does.
 
 use std::cmp::Ordering;
 
