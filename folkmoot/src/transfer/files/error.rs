@@ -1,4 +1,8 @@
 //! The reasons why a shared file was not sent or fetched.
+//!
+//! When Ana shares a file, her member stores it and sends a chat message that refers to it. Other members fetch the
+//! content from one that has a copy. So sending can fail at the file, at the storage quota or at the message, and Ben's
+//! fetch fails if, for example, everybody with a copy is offline.
 
 use std::io;
 use std::path::PathBuf;
