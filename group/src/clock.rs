@@ -1,4 +1,7 @@
 //! The clock of the tests.
+//!
+//! The crate gets the time with each input, and a lint forbids it to read a clock, so that the same inputs give the
+//! same outputs. A test still needs a first `Instant` to add durations to, and this is the exception for it.
 
 use std::time::Instant;
 

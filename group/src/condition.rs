@@ -1,4 +1,8 @@
 //! What a member tells the others about its machine and its links.
+//!
+//! Some faults of a network show only when the views of several members are put together. If Ana and Ben both report
+//! that they cannot dial Cy, `folkmoot doctor` can point at Cy's host. The reports come from other machines, so each
+//! list is cut to a limit.
 
 use std::net::IpAddr;
 use std::time::Duration;

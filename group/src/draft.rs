@@ -1,4 +1,8 @@
 //! A chat message before it is sent.
+//!
+//! Most messages are just a text. But the code above this crate may have more to say: that Ana's message replies to
+//! Ben's, for example, or that its author is a webhook, which is not on the list of members. A draft hands all of that
+//! to the group in one call.
 
 use crate::name::Name;
 

@@ -1,4 +1,11 @@
 //! Errors of the commands that the application gives: one enum per operation.
+//!
+//! A caller thus matches only on what its own command can run into, and can tell whether to try again. An entry that
+//! failed with `AppendError::Dropped` is safe to append again, while one with `AppendError::Unplaced` would be there
+//! twice. The texts are shown to people, so many of them say what to do next.
+//!
+//! A takeover, which several errors mention, is the decision to go on without voters that are lost for good. Whatever
+//! only they had is lost with them.
 
 use history::{MessageId, TakeoverRefusal};
 use overlay::PeerId;

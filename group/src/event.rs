@@ -1,4 +1,8 @@
 //! The events that a group emits to the application.
+//!
+//! A chat window or a bot follows the group through these: who joins, who leads, and what is said. A message is shown
+//! before the voters have agreed on its order, so that the chat works without a quorum. When Ana says "hello", the
+//! application first gets `Event::Message`, and later `Event::Confirmed` with its index in the replicated log.
 
 use bytes::Bytes;
 use history::{Index, MessageId};

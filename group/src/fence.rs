@@ -1,4 +1,8 @@
 //! The fencing token, by which a resource outside the group can refuse the writes of a former leader.
+//!
+//! Suppose that leader a is paused in the middle of its work, and b is elected. When a wakes up, it may write to a
+//! database before it learns of b. If each write carries its leader's token, the database has seen b's greater one and
+//! can refuse. It need not understand the token, because a plain comparison of the bytes or the text gives the order.
 
 use std::fmt;
 

@@ -1,4 +1,8 @@
 //! A choice among messages by their text, for layers that give the text a meaning.
+//!
+//! This crate knows nothing of chat rooms: to it, a room's label is just the start of a message's text. So when Ana
+//! asks for the history of one room, the chat above passes in a function that recognises the label. The wrapper gives
+//! that function the `Clone`, `Eq` and `Debug` that a closure lacks as a trait object.
 
 use std::fmt;
 use std::panic::RefUnwindSafe;

@@ -1,4 +1,7 @@
 //! The comparison key of names and words (pure). Only this file names unicase and unicode-normalization.
+//!
+//! People take "Zoë" and "ZOË" for one name, whether the "ë" is one code point or an "e" with a combining mark. So two
+//! members must not get these names, and a search for one should find the other. Both compare keys instead of bytes.
 
 use unicase::UniCase;
 use unicode_normalization::UnicodeNormalization as _;

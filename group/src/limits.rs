@@ -1,4 +1,8 @@
 //! Limits of the commands that the application gives.
+//!
+//! They bound what one call can make the members send or keep. A program can broadcast bytes that nobody stores (a
+//! cast), append an entry to the replicated log, or send a named request to the leader, and each may be as long as a
+//! chat message. A longer one is refused with an error. A proposal is a question on which the members vote.
 
 use crate::text::MAX_TEXT_BYTES;
 

@@ -1,4 +1,8 @@
 //! A private message on the wire.
+//!
+//! When Ana writes to Dora alone, the text goes to Dora's member and stays out of the history that all members share.
+//! One member can serve several people, such as the clients of its gateway, so the message itself names its author and
+//! its recipient.
 
 use std::fmt;
 

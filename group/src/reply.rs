@@ -1,4 +1,8 @@
 //! Replies to the commands that the application gives.
+//!
+//! These are the results that a caller gets for a question of its own, unlike the events that come unasked. When Ana
+//! scrolls back, her client gets a `Page` of messages. When she writes to Ben in private, a `Delivery` says whether it
+//! has arrived, and when she asks who is here, she gets `Members`.
 
 use history::{Index, MessageId};
 use overlay::PeerId;
