@@ -1,4 +1,8 @@
 //! The framing of message bodies in a batch: one buffer, in which each body follows its length.
+//!
+//! A body is the content of one record, such as a chat message. If a program says a thousand in a row, they travel and
+//! are kept as one batch. Its readers take the bodies out as slices of that buffer, so none needs an allocation or a
+//! copy.
 
 use bytes::{Buf, Bytes};
 

@@ -1,4 +1,8 @@
 //! The events of a history, from its pool and its log.
+//!
+//! A record, such as Ana's chat message, usually reaches the application twice. The pool, which spreads records without
+//! a quorum, reports it as `Said` on arrival, so that it can be shown at once. The replicated log reports it as
+//! `Decided` when the voters have agreed on its index. This enum joins both sources into one stream.
 
 use crate::log::{LogEvent, Piece};
 use crate::pool::Event;

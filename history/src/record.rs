@@ -1,4 +1,8 @@
 //! A record, as it travels between pools and stands in the log.
+//!
+//! A record is one thing that an author says, such as a chat message. Members pass it on and show it before the
+//! replicated log has ordered it, so it carries a stamp that says what came before it. If Ben answers Ana, the stamp of
+//! his record names hers, and a member that gets his first can wait for hers.
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};

@@ -1,4 +1,8 @@
 //! The leader's news for members without a vote, which get entries only once they are decided.
+//!
+//! Such a member usually has Ana's message already, because she has sent it to everybody. So the leader only names it
+//! ("worth a name" means long enough for that to pay), and the receiver fills the content in from its own pool of
+//! unconfirmed records before its log sees the batch. If it cannot, it fetches the entries as after any loss.
 
 use serde::{Deserialize, Serialize};
 

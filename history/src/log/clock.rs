@@ -1,4 +1,7 @@
 //! The time, as the parts of a log count it.
+//!
+//! The log reads no clock: each input brings the time. Its parts get that time together with the intervals from which
+//! they compute deadlines, such as when to repeat a request that has no answer.
 
 use std::time::{Duration, Instant};
 

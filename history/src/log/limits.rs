@@ -1,4 +1,8 @@
 //! The bounds of a log, and the reason for each number.
+//!
+//! The replicated log must keep its memory and its messages small even if a follower is far behind or the quorum is
+//! lost. The sizes here see to that, and count *weight*, which is roughly bytes. The times say how long the group waits
+//! before it changes its voters: a voter that restarts quickly, for example, should still be one afterwards.
 
 use std::time::Duration;
 

@@ -1,4 +1,9 @@
 //! What a log can tell an operator about takeovers: who holds which history, and what was saved.
+//!
+//! Suppose that hosts a and b are cut off, and the operator declares them lost so that the others go on. That is a
+//! takeover, and it begins a new history, a branch of the log. If a and b come back, they still hold the old one, and
+//! may confirm nothing although every voter is running. These read-only views let a diagnosis name the two sides, and
+//! say when the takeover happened.
 
 use std::time::Duration;
 

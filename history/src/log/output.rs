@@ -1,4 +1,9 @@
 //! The output of a log.
+//!
+//! The log does no I/O, so it hands its driver values: messages to send, events for the application, and requests to
+//! read old entries from the disk. When a quorum has accepted Ana's message, for example, the application gets
+//! `LogEvent::Decided`. A decision is taken back only if the log has branched, as when two groups were founded apart,
+//! and this member gives up its branch (its "history") for the other.
 
 use std::sync::Arc;
 

@@ -1,4 +1,11 @@
 //! The inputs and views that concern damaged, outdated and restored disks.
+//!
+//! Paxos relies on voters that remember their promises. If host a starts from an outdated disk, it may have forgotten
+//! some, and is *in doubt*. It announces a fresh number, and takes part only in a ballot whose leader repeats that
+//! number in an *inquiry*, which shows that the ballot began after the loss. `peers/doubts.rs` has the protocol.
+//!
+//! A group that is restored from a backup has likewise forgotten its latest ballots, which outside resources may know
+//! as fencing tokens. The wall clock and `outbid` put its new ones above those.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,8 @@
 //! The reasons for which a log begins no takeover.
+//!
+//! When a majority of the voters is lost for good, an operator can run `folkmoot takeover` and name them, so that the
+//! rest go on without them. Whatever only those voters had is lost, so the leader's log checks first. It refuses, for
+//! example, if one of the named voters is in reach. Each text completes "this member cannot take over, because".
 
 use serde::{Deserialize, Serialize};
 use thiserror::Error;

@@ -1,4 +1,8 @@
 //! How much a pool still takes, with and without a quorum.
+//!
+//! The pool keeps each message until the replicated log confirms it. With a quorum that is soon, and a small limit for
+//! each session (one run of an author's program) slows a fast writer down. Without a quorum nothing is confirmed, yet
+//! Ana and Ben should be able to chat on for days while the voters are away. So the limits are extended for that time.
 
 use super::Pool;
 use super::limits::Limits;

@@ -1,4 +1,8 @@
 //! The causal frontier: the last shown records that no other shown record follows.
+//!
+//! Ben's answer must not be shown before Ana's question, even if it arrives first. So his record names, as its *heads*,
+//! what he had been shown when he wrote it, and receivers hold it back for those. It need not name everything: if Ana's
+//! question followed Cy's greeting, her record stands for both. This file tracks the few ids that are enough.
 
 use std::collections::VecDeque;
 

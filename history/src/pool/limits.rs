@@ -1,4 +1,9 @@
 //! The limits of a pool, and the reason for each number.
+//!
+//! The pool spreads records, such as chat messages, and keeps them in memory until the replicated log confirms them.
+//! Without a quorum that may take days, so its size needs bounds. So do its waits: Ben's answer is held back for Ana's
+//! question, which it names as a *head*, but that question may never arrive. A session is one run of an author's
+//! program.
 
 use std::time::Duration;
 

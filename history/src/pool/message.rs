@@ -1,4 +1,9 @@
 //! The messages between pools.
+//!
+//! Each member's pool holds the records, such as chat messages, that the replicated log has yet to confirm. An author
+//! broadcasts each once, and gossip repairs the losses: if Ben was offline when Ana spoke, he sees the gap in anybody's
+//! digest and pulls her record from there. Records are numbered within a session, one run of their author's program, so
+//! a digest needs only one range for each.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,4 +1,8 @@
 //! The output of a pool: messages, events, errors and counts.
+//!
+//! The pool spreads records, such as chat messages, before the replicated log has ordered them. It does no I/O, so its
+//! driver polls it for these values. When Ana says "hello", her pool yields a `Transmit` to all reachable peers, and an
+//! `Event::Delivered` so that her own screen shows the text at once.
 
 use bytes::Bytes;
 

@@ -1,4 +1,8 @@
 //! What the members report about their disks.
+//!
+//! A member has to know more about the others than that they are reachable. If host a starts with an empty disk while b
+//! still has the group's log, a must not found a second log beside it. And a voter whose disk hangs still answers on
+//! the network, but cannot help to confirm anything.
 
 use serde::{Deserialize, Serialize};
 
