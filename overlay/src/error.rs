@@ -1,4 +1,7 @@
 //! Errors of texts and bytes that cannot be parsed.
+//!
+//! `AddressError` is for a person who has mistyped an address, such as `example.org` without a port, so it says how to
+//! write one. `DecodeError` is for bytes from the network that break the format or its bounds.
 
 use thiserror::Error;
 

@@ -1,4 +1,8 @@
 //! Events: peers that come into reach or go out of it, with the reasons, and dials that fail.
+//!
+//! The election and the list of members need to know who can be reached, but not over which links. If Ana's link to Cy
+//! breaks and Ben can relay between them, she gets only `Event::Path`. She gets `Event::Unreachable` when no path is
+//! left, with a reason that tells a goodbye from a crash or a silence.
 
 use std::fmt;
 

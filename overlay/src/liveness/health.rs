@@ -1,4 +1,9 @@
 //! The signs of trouble on a link that still works.
+//!
+//! A link over poor Wi-Fi stays up, because TCP repeats the lost packets, but everything on it stalls now and then. The
+//! loss shows as pings whose echoes come late, so this file counts those, except when bulk traffic explains the delay.
+//! It also remembers the suspicion that only small packets pass. Members report both, so that a diagnosis can name the
+//! link.
 
 use std::time::{Duration, Instant};
 

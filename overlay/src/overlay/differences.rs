@@ -1,4 +1,8 @@
 //! Neighbours whose tables differ from this peer's, and the time to compare the two.
+//!
+//! Each peer keeps a table of who has links to whom, and each ping carries a hash of it. If Ben has missed the news of
+//! a new link, his hash differs from Ana's until the two compare the versions of their rows. But hashes also differ
+//! while news is still on its way, so only a difference that lasts leads to a comparison.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};

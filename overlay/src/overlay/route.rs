@@ -1,4 +1,8 @@
 //! The ways of frames.
+//!
+//! Not every two peers have a link. If a firewall separates Ana and Cy, her frames for him go through Ben. `Route` is
+//! the overlay's answer to the sender's question of where to send a frame. `Verdict` tells Ben, and then Cy, what to do
+//! with the relayed frame when it arrives.
 
 use super::message::Relay;
 use crate::peer::PeerId;
