@@ -1,4 +1,8 @@
 //! Texts within messages: their length in bytes as `u16`, big endian, then the text.
+//!
+//! An invitation, for example, has the group's name and then several addresses, and its reader must know where each
+//! ends. The group's name is written in the same way into what a certificate signs and into the prologue of a
+//! handshake.
 
 /// Returns a text as a field. A longer text than a `u16` can count keeps all its bytes, and no reader accepts it.
 pub(crate) fn write(text: &str) -> Vec<u8> {

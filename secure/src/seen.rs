@@ -1,4 +1,8 @@
-//! First flights that came already.
+//! Recognises a replay of a handshake's opening message, its *first flight*.
+//!
+//! Answering a first flight costs computation on curves, so the flight must carry a *gate*: 16 bytes of a keyed hash
+//! that prove the group's secret. A stranger cannot make one, but could record Ana's and send it a thousand times. The
+//! gate differs for each handshake, so remembering the recent ones is enough to recognise such copies.
 
 use std::collections::{BTreeSet, VecDeque};
 

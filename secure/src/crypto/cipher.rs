@@ -1,4 +1,8 @@
 //! Authenticated encryption.
+//!
+//! What members send each other must be neither readable nor alterable on the way. This wraps ring's two ciphers in the
+//! form that the Noise protocol uses: the caller numbers its messages, and the number is the nonce. There are two
+//! because their speed depends on the processor: a host without AES instructions prefers ChaCha20-Poly1305.
 
 use std::fmt;
 

@@ -1,4 +1,8 @@
 //! Ed25519 signatures.
+//!
+//! A member proves who it is with its lasting identity key. When Ana's member starts, for example, it signs a
+//! certificate for the key of its handshakes, and every other member checks that. ring signs and verifies, and
+//! curve25519-dalek adds the stricter checks of points by which all members reach the same verdict.
 
 use curve25519_dalek::edwards::CompressedEdwardsY;
 use ring::signature::{ED25519, Ed25519KeyPair, KeyPair, UnparsedPublicKey};

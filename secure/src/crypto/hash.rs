@@ -1,4 +1,8 @@
 //! SHA-256, HMAC and HKDF.
+//!
+//! These wrap ring for the rest of the crate, with results of a fixed length. The group's one secret, for example,
+//! yields separate keys for links and for discovery by `derive`, and a dialler shows by `hmac` that it has the secret.
+//! Derived keys are erased when they are dropped.
 
 use ring::{digest, hkdf, hmac};
 use zeroize::Zeroizing;

@@ -1,4 +1,8 @@
 //! X25519 key agreement.
+//!
+//! Each run of a peer, from the start of its process to its end, has one key for all its handshakes. With it Ana and Cy
+//! also agree on a secret for the messages that Ben relays between them and must not read. The key comes from
+//! curve25519-dalek, because an X25519 key of ring lasts for only one agreement.
 
 use std::fmt;
 
