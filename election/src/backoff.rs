@@ -1,8 +1,8 @@
 //! A wait that grows with each setback.
 //!
-//! What keeps failing should be tried less and less often. A member whose job crashes at each start, for example,
-//! pauses twice as long after each crash, up to a limit. The election and the crates above it share this formula, each
-//! with numbers of its own.
+//! What keeps failing should be tried less and less often. If a member fails again and again to repair its copy of a
+//! shared file, for example, it waits twice as long each time, up to a limit. The election and the crates above it
+//! share this formula, each with numbers of its own.
 
 use std::time::Duration;
 
