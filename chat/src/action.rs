@@ -1,4 +1,7 @@
 //! What the chat asks of its driver.
+//!
+//! The chat does no I/O, so it queues its effects here. When Ana retracts a message with a file, for example, the
+//! driver is asked to store the retraction, send it to the peers, tell the application and delete the file.
 
 use std::collections::VecDeque;
 

@@ -1,4 +1,8 @@
 //! What the history knows about a message beside its text.
+//!
+//! To the replicated log a message is only a text. When Ben replies to Ana, the id of her message therefore goes into
+//! an annotation, a separate entry just before his. An annotation can also name an attached file, or the key by which
+//! readers recognise a message that a client has sent twice.
 
 use group::Draft;
 use history::MessageId;

@@ -1,4 +1,8 @@
 //! The calls for which people are paged.
+//!
+//! When Ana writes `@ben the disk is full`, Ben should hear of it on his phone. That need is a `Call`, and a member
+//! that runs a notification command for it is a pager. A group may have several pagers, so each derives the same
+//! `CallId` from the message and the person, by which they can tell each other that a call is dealt with.
 
 use std::time::Duration;
 

@@ -1,4 +1,7 @@
 //! The failures of a change that has to outlast a restart.
+//!
+//! A change such as the revocation of a webhook takes effect in memory at once, even if every disk is full. Its caller
+//! must then learn that a restart would undo it. Each variant says what has happened all the same, and what to do.
 
 use thiserror::Error;
 

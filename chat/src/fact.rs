@@ -1,4 +1,9 @@
 //! The facts that members pass on to each other. The order of the variants is part of the protocol.
+//!
+//! A fact is a change that members gossip instead of appending it to the log. When Ana retracts a message while her
+//! member is cut off, for example, that needs no quorum, and holds whichever history wins later. The kinds in `Fact`
+//! are fixed, because version 0.1.1 reads them. All others are an `ExtendedFact`, which travels as bytes, so that a
+//! member can pass on kinds that it does not know.
 
 use group::record::encode;
 use group::{Name, Record, Timestamp};

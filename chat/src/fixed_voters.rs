@@ -1,4 +1,8 @@
 //! The fixed voters, one of which should hold each file and record, because all other hosts may be switched off.
+//!
+//! A group founded with `--voters 3`, for example, may have three servers that vote and some laptops that do not.
+//! Copies on the laptops alone would be out of reach overnight. So the parts that place files and people's stored
+//! private messages keep this list of the voters, and can ask whether it has changed.
 
 use group::Group;
 use overlay::PeerId;

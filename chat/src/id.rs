@@ -1,4 +1,8 @@
 //! The identifiers of the chat. Each is some bytes on the wire, and hexadecimal digits for people and in JSON.
+//!
+//! Several are derived from each other. A browser guest holds a secret `Token`, and the start of its hash is their
+//! `Person`. Their id at each member begins with that, so they are recognised when they move to another. Likewise, a
+//! `HookId` is the hash of a webhook's token, so members can check a token without storing it.
 
 use std::fmt;
 use std::str::FromStr;

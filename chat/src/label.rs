@@ -1,4 +1,8 @@
 //! The names of rooms, and the labels that put messages into them.
+//!
+//! A message in the room `db` is an ordinary text with a prefix: `[#db] disk full`. Older members and gateway clients,
+//! which know nothing of rooms, can therefore still read and type it. This file says which names are valid, and adds
+//! and splits off that prefix.
 
 use std::fmt;
 use std::str::FromStr;

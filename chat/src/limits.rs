@@ -1,4 +1,8 @@
 //! The limits that can fill up, and the reasons for a refusal.
+//!
+//! `Full` tells a caller why it was refused, for example because a guest's upload exceeds their quota. `Capacity` names
+//! the limits whose usage a member reports, so that an operator can act before one is reached. `Shares` limits the rate
+//! of each sender separately, so that one who floods does not hold up the others.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};

@@ -1,4 +1,7 @@
 //! Code and colours within a message. The page has the same rules, in `syntax.js`.
+//!
+//! People paste commands and logs into the chat. An `@ben` between backticks must not notify Ben, and a terminal's
+//! colour codes must not hide a word from a search. So this file tells code from prose, and removes the colours.
 
 /// The marks around a block of code.
 const FENCE: &str = "```";

@@ -1,4 +1,8 @@
 //! The settings and the stored data with which the chat of a member starts.
+//!
+//! The chat reads no disk and does not know what program it runs in, so the driver tells it here. A member at a
+//! terminal, for example, keeps each private message until it is read, while a program may take each at once. To page
+//! somebody is to notify them outside the chat, usually on their phone.
 
 use group::Record;
 

@@ -1,4 +1,9 @@
 //! Incoming webhooks: named tokens that can only post.
+//!
+//! A monitoring system, for example, gets the URL of the hook `grafana`, and its alerts appear under the name
+//! `grafana[hook]`. Members learn of hooks from gossiped facts, which arrive in any order, so `Hooks` remembers a
+//! revocation even before its hook. A backup can bring back a hook that was revoked since, so each restored hook counts
+//! as unconfirmed until an operator says that it is still wanted.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,8 @@
 //! Who posts a hook's alert, and how it becomes a message.
+//!
+//! Monitoring may send the same alert to the webhooks of several members, and people should see it once. So each member
+//! tries the possible posters in the order of their ids. All then begin with the same one, which recognises the copies.
+//! Only members that serve the web page take alerts.
 
 use std::time::{Duration, Instant};
 

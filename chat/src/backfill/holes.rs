@@ -1,4 +1,8 @@
 //! What a member's history lacks at present, so that a read can say so, or wait for it.
+//!
+//! A host that has just joined may have the messages from #91 on, and still be fetching #1 to #90. A read at that
+//! moment must not pass its result off as complete. `Holes` combines such gaps before the log with what the log itself
+//! has yet to catch up on.
 
 use std::time::Instant;
 

@@ -1,4 +1,8 @@
 //! The request of a member with gaps, and its answer.
+//!
+//! A member that has joined from a snapshot lacks older messages, say #1 to #90. It sends a `Request` to each peer,
+//! whose `Offer` says which messages that peer has. A further request names the wanted range, and its offer carries the
+//! newest page of those messages.
 
 use std::ops::Range;
 

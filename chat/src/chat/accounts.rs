@@ -1,4 +1,8 @@
 //! What the application does with accounts, and whom their names mean.
+//!
+//! An account reserves a name for somebody who chats in a browser. Once Ben has one, `ben` means him even while he is
+//! away, so no stranger gets his private messages by taking the name. This file adds accounts, removes people, and
+//! closes the shared guest URL to newcomers. Each change is a fact that the members gossip.
 
 use std::time::Instant;
 

@@ -1,4 +1,10 @@
 //! What the application does in the chat.
+//!
+//! These commands retract messages, change rooms, record uploads and admit or remove browser guests. Most publish a
+//! fact, a change that members gossip outside the log, so that it needs no quorum. Removing a guest, for example, takes
+//! effect here at once, and returns a `Receipt` with which the caller can ask who else has the change.
+//!
+//! The level is the version of the rules that the group follows. Level 4 shuts out members of version 0.1.6.
 
 use std::time::Instant;
 

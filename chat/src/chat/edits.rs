@@ -1,4 +1,8 @@
 //! The two steps of an edit. The caller waits between them until the correction is safe.
+//!
+//! When Ana corrects a typo, `begin_edit` sends the new text as an ordinary message, and publishes the fact that links
+//! it to the old one. `finish_edit` then retracts the old one. In this order, an interrupted edit may leave both texts,
+//! but never neither.
 
 use std::time::Instant;
 

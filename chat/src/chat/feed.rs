@@ -1,4 +1,8 @@
 //! The live messages: each gets its annotation, and readers get no repeats.
+//!
+//! An annotation, which says for example what a message replies to, arrives as a separate entry before its message, and
+//! is kept here. It may have a key that the author's client chose. If a browser loses its connection and sends a
+//! message again, both copies have that key, and only the first to arrive is shown.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;

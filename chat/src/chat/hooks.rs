@@ -1,4 +1,9 @@
 //! What the application does with hooks and their alerts.
+//!
+//! A hook is an incoming webhook. An operator creates one for Grafana, say, and binds it to the room `ops`.
+//! `post_alert` then turns each of its alerts into a message, unless that is a retry or a copy. Changes to hooks are
+//! gossiped facts. So are the times of restored backups and of takeovers from lost voters, because either may have lost
+//! the message that resolved an alert.
 
 use std::time::Instant;
 

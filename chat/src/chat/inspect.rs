@@ -1,4 +1,8 @@
 //! What the chat of a member knows.
+//!
+//! These are the read-only questions to `Chat`, which commands and the member's other parts ask: whether a message is
+//! retracted, whom a name means, or whether a file is still needed. After a guest is removed, for example, `unreached`
+//! names the members that are not known to have heard of it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;

@@ -1,5 +1,9 @@
 //! The commands with which a person signs a browser in and out. [`sign_ins`](crate::access::sign_ins) explains the
 //! facts.
+//!
+//! Ana opens her personal link on a borrowed computer. `sign_in` gives that browser a token of its own, so that
+//! `sign_out` can revoke it without signing out her phone. Signing out on a borrowed computer also begins a new round
+//! for her, which ends the links of earlier rounds, since they may have stayed behind there.
 
 use group::Now;
 

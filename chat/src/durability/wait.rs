@@ -1,4 +1,8 @@
 //! The steps that all waits share: a write to this member's disk, a pause, and questions to the peers.
+//!
+//! A caller such as `folkmoot say` hears of success only once its message would survive the death of this member. The
+//! member's own disk is asked first. If that is slow, broken or absent, one peer that vouches for its copy is enough.
+//! `Progress` tracks both ways, and the modules `message` and `change` decide when to take each step.
 
 use std::time::Instant;
 

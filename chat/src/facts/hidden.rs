@@ -1,4 +1,8 @@
 //! The messages and files that the facts hide.
+//!
+//! Retractions are gossiped as an unordered set of facts, but each message on its way to a reader needs a quick answer:
+//! is it retracted, or a second copy of one that a client sent twice? This index gives that answer, and tracks files
+//! too. If two messages bring the same file, it is withdrawn only when both are retracted.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;

@@ -1,4 +1,9 @@
 //! The chat's envelopes between members. The order of the variants is part of the protocol.
+//!
+//! Members gossip facts, such as retractions, and must find out what a peer has missed without sending them all. So the
+//! facts are divided into buckets, and a `Digest` has one hash for each. A member that was away for one retraction gets
+//! only the bucket that differs. `AlertRequest` is for another exchange, in which a member has a peer post a webhook's
+//! alert.
 
 use history::MessageId;
 use serde::{Deserialize, Serialize};

@@ -1,4 +1,8 @@
 //! A count of the shared files that this member lacks although they have too few copies, as a new host does at first.
+//!
+//! Suppose that a rollout replaces the hosts one by one. If it went on before each new host had copied the files, their
+//! last holder could be switched off. So the readiness check and `doctor` ask for this count. The driver lists the
+//! files that it lacks, and the peers are then asked in batches which of those they hold.
 
 use std::time::{Duration, Instant};
 

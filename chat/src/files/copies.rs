@@ -1,4 +1,9 @@
 //! What the driver and its callers tell and ask the part that keeps copies of files.
+//!
+//! Each shared file should be on three members. `Files` decides who copies what, but only the driver sees the bytes.
+//! After an upload, for example, the driver calls `replicate`, and is told when the others have their copies.
+//! `FileCopies` borrows what such calls need, so that callers do not have to pass the chat, the group and the outbox
+//! each time.
 
 use group::{Group, Now};
 

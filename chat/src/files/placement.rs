@@ -1,4 +1,8 @@
 //! Having other members copy one file, until it has enough copies or nobody is left to ask.
+//!
+//! Suppose that only this member holds a new upload, which should have three copies. It asks two peers to fetch the
+//! file, and if one of them fails, it asks the next candidate. With fixed voters, one copy goes to a voter, because all
+//! other hosts may be switched off.
 
 use std::collections::{BTreeMap, VecDeque};
 

@@ -1,4 +1,8 @@
 //! The questions about files that a task puts to the other members and to the driver.
+//!
+//! Several tasks can run at once, such as copying an upload and replacing the copies of a member that has left. All ask
+//! peers which files they hold, or to keep one. `Questions` marks each request with its `Task`, so that the answer
+//! finds its way back, and gives all the same timeout.
 
 use std::time::{Duration, Instant};
 

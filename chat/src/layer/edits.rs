@@ -1,5 +1,8 @@
 //! The wait within an edit. The earlier text is retracted only once its correction is [stored](crate::durability), so
 //! an interrupted edit leaves one or both texts, and never neither.
+//!
+//! Suppose that Ana corrects a message, and the correction is not stored within `TIMEOUT`. She gets an error, and both
+//! texts stay. If the correction is confirmed later, the wait begins again, and the edit ends without her.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};

@@ -1,4 +1,7 @@
 //! Everybody whom a message can mention.
+//!
+//! Whether `@ben` is a mention depends on whether anybody is called Ben. A reader of the chat's events keeps an
+//! `Audience`, which follows the joins, departures and renames, and asks it whom each text mentions.
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, VecDeque};

@@ -1,4 +1,8 @@
 //! The words of a text in which a mention counts, and the way back to their places in the text.
+//!
+//! An `@ben` within code or a URL mentions nobody, but one that a script has printed in colour does. So the search runs
+//! on a copy without colour codes, and skips code and links. A mention is reported as a range of the original text, so
+//! `Plain` remembers how many bytes it has removed where.
 
 use std::ops::Range;
 

@@ -1,4 +1,9 @@
 //! The search for mentions. Its time is linear in the text, and hardly depends on the number of names.
+//!
+//! In `thanks @Ben!` it finds Ben, but not in `@ben-2` or `ana@ben.org`. A name may contain punctuation, so its end
+//! cannot be told from the text alone. After each `@`, the search therefore tries longer and longer prefixes against
+//! the sorted names, and stops once no name begins that way. Both sides are folded by `Name::key_of`, so case does not
+//! matter.
 
 use std::collections::BTreeMap;
 use std::ops::{Bound, Range};

@@ -1,4 +1,7 @@
 //! Short names for messages, which people type while a message has no index.
+//!
+//! A message gets its index, such as `#52`, only when a quorum confirms it. During an outage people still need to reply
+//! to messages or retract them, and a full id is too long to type. So they use a hash of it, such as `%kqxvtr`.
 
 use std::collections::BTreeSet;
 use std::fmt::{self, Write as _};

@@ -1,4 +1,7 @@
 //! The messages that have mentioned one reader, so that correcting a typo does not repeat an order to a bot.
+//!
+//! An edit is sent as a new message. If Ana writes `@bot deploy teh fix` and corrects it, the bot gets two messages
+//! that mention it. `Mentioned` recognises the second as a version of the first.
 
 use std::collections::VecDeque;
 

@@ -1,4 +1,11 @@
 //! What happens to public messages after they are sent: rooms and topics, edits, retractions and erasure.
+//!
+//! - `edits` links the versions of an edited message.
+//! - `retractions` is the set of the messages that were taken back.
+//! - `erasure` decides which entries of the log lose their text, and `remains` writes what is left of each.
+//! - `handle` gives a message a short name that people can type.
+//! - `mentioned` keeps an edit from counting as a second mention.
+//! - `rooms` has the list of rooms, and `topic` the topic of the chat.
 
 pub(crate) mod edits;
 pub(crate) mod erasure;

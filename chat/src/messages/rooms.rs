@@ -1,4 +1,8 @@
 //! The rooms of the chat, which everybody can read. A message is in the room whose [label](crate::syntax) it has.
+//!
+//! For example, `[#db] disk full` is in the room `db` if there is such a room, and otherwise in the main one. Changes
+//! to rooms are gossiped outside the log, so two members that are apart may both change `db`. Each change therefore
+//! carries the room's whole state and a time, and every member keeps the latest.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

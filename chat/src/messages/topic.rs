@@ -1,4 +1,8 @@
 //! The topic of the chat. The latest wins.
+//!
+//! A topic is gossiped outside the log, so Ana and Ben can each set one while their members are apart. When those meet,
+//! both keep the one with the later time. A new topic is dated after the one that it replaces, so that a member with a
+//! slow clock can still change it.
 
 use group::{Name, Timestamp};
 use serde::{Deserialize, Serialize};

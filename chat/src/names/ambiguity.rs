@@ -1,4 +1,8 @@
 //! The refusal of a name that could mean the wrong person.
+//!
+//! Suppose that Ana addresses `ben`, who is away, and two people have written under that name. The history records no
+//! renames, so the later of them may only have borrowed it. Instead of a guess, Ana gets this error, which lists the
+//! candidates so that she can give an id.
 
 use std::fmt;
 

@@ -1,4 +1,7 @@
 //! The authors in the history, whom this member may never have met. Nothing here is stored: the history has it all.
+//!
+//! A member that joins on Tuesday sees Ben's messages from Monday, although Ben has left since. To work out whom `ben`
+//! means, it notes the name and the time of each author's latest message.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,8 @@
 //! The people whom this member knows: those who are here, and the last who were.
+//!
+//! When Ana writes privately to `ben`, who left yesterday, her member must know who that was, and whether he can be
+//! recognised on his return. Anybody can take a name, so each person is remembered with an id and a `Role`. Changes are
+//! returned as records for the disk, so that this knowledge outlasts a restart.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,7 @@
 //! The chat's answers to requests that end later than the call that began them, such as an edit that must be stored.
+//!
+//! The chat does no I/O and cannot block. So the caller passes a number with such a request, and later finds a
+//! `ChatAnswer` with the same number among the member's outputs.
 
 use group::service::Unready;
 use history::MessageId;

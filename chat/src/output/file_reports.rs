@@ -1,4 +1,7 @@
 //! What the driver and the member tell each other about shared files, whose bytes only the driver sees.
+//!
+//! The member decides who should hold a copy of which file. To check that a new host is ready, for example, it asks the
+//! driver which files are not there, gets a `Lack` for each, and sums up those that matter in a `FileCount`.
 
 use group::Timestamp;
 

@@ -1,4 +1,8 @@
 //! What a member can say about private messages and paging, for its commands and for `doctor`.
+//!
+//! `doctor` asks, for example, whether the account named by `--notify-fallback` still exists, since it could not be
+//! notified otherwise. Such answers need `People`, the chat and the group together, so this read-only view borrows all
+//! three. A guest's record is their stored private messages, of which several members keep copies.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,8 @@
 //! Private messages that have arrived: those that this member's reader has not seen yet, and who wrote the latest.
+//!
+//! Ben's member may receive a message at night, and restart before he looks. Its sender counts it as delivered, so the
+//! inbox keeps it on disk until it is seen or expires. Messages from users, such as browser guests, have a limit apart
+//! from those of members, and each user gets only a share of it, so that no one of them can fill the inbox.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};

@@ -1,4 +1,7 @@
 //! The replies by which a person takes or closes one alert of a message, such as `[TAKEN] alert 0123456789abcdef`.
+//!
+//! Monitoring may report several alerts in one message. Somebody who works on only one of them names it by its id, so
+//! that the others stay open.
 
 use crate::id::AlertId;
 
