@@ -1,4 +1,8 @@
 //! Why a member cannot be given up, or why that has not brought the quorum back.
+//!
+//! If two of three voters are gone for good, nothing is confirmed any more. A person then runs `remove NAME --lost` or
+//! `takeover`, so that the group goes on without them. That loses whatever only they had, so it is refused for a member
+//! that is in reach, or a name that is ambiguous. These are the outcomes, and `takeovers` has the steps.
 
 use group::{AwaitedVoter, Name, RemoveError, TakeoverError, Timestamp};
 use history::TakeoverRefusal;

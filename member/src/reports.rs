@@ -1,4 +1,8 @@
 //! What a member finds out for its callers about its own host, and about the others.
+//!
+//! `doctor` runs on one host, but should also show that another's disk is nearly full. So each host sends a
+//! `HostReport` when it is asked. Its findings are text, because the asking member may be older and not know their
+//! kinds, and they are cut to a bounded number and length.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -1,4 +1,7 @@
 //! The settings and the stored data with which a member starts.
+//!
+//! A member does no I/O. After a restart, the driver therefore reads the data directory first, and hands over what it
+//! has found, such as the stored log and the latest snapshot, together with what this host is set up to do.
 
 use chat::StoredAuthor;
 use chat::backfill::Limit;

@@ -1,4 +1,8 @@
 //! The hosts that have vanished without a goodbye. A hung member soon leaves the roster, and must not leave `doctor` too.
+//!
+//! Suppose that the host `db2` freezes. The leader drops it from its list of members, so a check of the listed hosts
+//! would find nothing wrong. This record keeps `db2`, so that `doctor` can name it, until it returns, is replaced or is
+//! removed. Laptops that come and go are left out.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};

@@ -1,4 +1,8 @@
 //! The inputs and questions about alerts.
+//!
+//! Monitoring posts alerts such as `[FIRING] DiskFull` to the chat through a webhook. Each member works out from those
+//! messages which are still open, and keeps that list, the board. This file feeds the board with stored and live
+//! messages, and answers from it, for example which alert Ana means when she types only `ack`.
 
 use chat::alerts::board::{Choice, Row, StoredLog, View};
 use chat::alerts::posting;

@@ -1,4 +1,9 @@
 //! What the application can tell a member to do. Each command goes to the part that carries it out.
+//!
+//! A command never blocks. One that takes time gets a `request` number from its caller: `hand_over`, for example, asks
+//! the leader to step down, and an answer with that number follows among the outputs once a successor leads. The
+//! commands cover the chat, the work that only the leader may do, the operator's changes to the group, and the
+//! replicated state machine.
 
 use bytes::Bytes;
 use chat::alerts::posting;

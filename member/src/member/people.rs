@@ -1,4 +1,8 @@
 //! The commands and questions about people: accounts, moderators, devices and pages.
+//!
+//! These people chat in a browser, and run no member of their own. Most methods pass a command on to the chat, and some
+//! add what the chat does not know alone. An account cannot be called `db2`, for example, while a member of that name
+//! is merely switched off. A page here is a notification outside the chat, usually on a phone.
 
 use chat::call::CallId;
 use chat::identity::Removable;

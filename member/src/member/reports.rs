@@ -1,4 +1,8 @@
 //! The questions about a member's health that it cannot answer without the others.
+//!
+//! An operator runs `doctor` on one host, but the full disk or the wrong clock may be on another. Each question here
+//! asks the peers, and returns at once. The result follows among the member's outputs, under the caller's `request`
+//! number.
 
 use std::time::Duration;
 

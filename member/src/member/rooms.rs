@@ -1,4 +1,8 @@
 //! The commands about rooms and edits.
+//!
+//! The chat holds the rules for both, and `Member` supplies the other parts that they need. When Ana edits a message,
+//! for example, the correction is sent through the group, and the old text is retracted only once the new one is
+//! stored.
 
 use chat::output::ChatAnswer;
 use chat::{Annotation, Person, Receipt, Room, RoomChange, RoomError};

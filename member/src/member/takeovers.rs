@@ -1,4 +1,8 @@
 //! The commands that give up lost voters, and the input by which a leader does so without a command.
+//!
+//! If two of three voters are gone for good, the group has no quorum. A takeover lets the survivor go on without them,
+//! and loses whatever only they had, so it normally takes a person's command. On one machine, each member locks a
+//! presence file while it runs. Those files can prove that the voters have ended, and the leader then needs no command.
 
 use chat::Chat;
 use group::{Group, Name, Now, TakeoverError};

@@ -1,4 +1,8 @@
 //! The wait for a successor, after the leader was asked to step down.
+//!
+//! An operator who moves the lead to `b` before a reboot needs to know that it has arrived there. The old leader first
+//! stops its work and releases its lease, and the timeout runs only from then. The command succeeds when the named heir
+//! leads, or any other member if none was named.
 
 use std::time::{Duration, Instant};
 

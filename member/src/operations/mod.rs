@@ -1,4 +1,12 @@
 //! An operator's commands that take several steps, and succeed only once their effect is established.
+//!
+//! Asking the leader to step down, for example, is not enough: the command is answered when a successor leads.
+//!
+//! - `handover` waits for that successor.
+//! - `upgrade` waits until the group has switched to a newer version of its rules.
+//! - `voters` changes the number of voters.
+//!
+//! The wait until this member has caught up with the others is in this file.
 
 mod handover;
 mod upgrade;

@@ -1,4 +1,8 @@
-//! A rise of the group's level, from the request to its confirmation.
+//! The wait until the group has switched to a newer version of its rules, which is called its level.
+//!
+//! Members of different releases must read the log alike, so new rules apply only once the group raises its level.
+//! After updating all hosts, an operator runs `upgrade --to 4`, for example. The command succeeds when this member sees
+//! that level in force, and is reported as unconfirmed if the deadline comes first.
 
 use std::time::Instant;
 

@@ -1,4 +1,8 @@
 //! The request for a takeover, and the leader's answer.
+//!
+//! A takeover lets the group go on without voters that are gone for good. A person can ask for it at any member, but
+//! only the leader can do it. The first request only gets a short-lived ticket, which a second must show. So a request
+//! that was held up on its way cannot fork the history after the person was told of a failure.
 
 use std::time::Duration;
 
