@@ -56,11 +56,18 @@ impl Choice {
 }
 
 /// Returns why a member with `--locks` gets no answer from the keyspace.
+///
+/// A request that runs out of time looks the same whatever the cause, but the remedies differ: a quorum may return by
+/// itself, while a voter without `--locks` needs a restart. So this picks the error that tells the caller what to do.
 pub(crate) fn obstacle(work: &Work, group: &Group) -> LockError {
     match lacking(work, group) {
+        // A member whose log differs from its leader's serves no reads, even with a quorum.
         _ if group.has_diverged() => LockError::Diverged,
+        // The cases below explain a missing note. They do not apply once it is confirmed, and it needs a quorum anyway.
         _ if group.keyspace_origin().is_some() || !group.has_quorum() => LockError::NoQuorum,
+        // The note is an entry of level 2 of the group's rules, so below that no voter's option would help.
         _ if group.level() < Level::TWO => LockError::NeedsUpgrade,
+        // All voters agree, so the note only has to be confirmed.
         voters if voters.is_empty() => LockError::NoQuorum,
         voters => LockError::NotBegun(voters),
     }
@@ -68,6 +75,10 @@ pub(crate) fn obstacle(work: &Work, group: &Group) -> LockError {
 
 /// Returns the members that need `--locks`: the voters that are not known to have it, and once the group has a keyspace, the
 /// members in reach that have a data directory without it.
+///
+/// Errors and the status name them, so that an operator knows which to restart. Before the note only the voters matter,
+/// because it waits for them alone. Afterwards a member without the option gives up the lead and cannot replace a lost
+/// voter, so spares matter too. A member without a data directory cannot use locks at all.
 pub(crate) fn lacking(work: &Work, group: &Group) -> Vec<Name> {
     let mut peers = match group.keyspace_origin() {
         None => group.history().log().voters(),

@@ -1,4 +1,9 @@
 //! The entries of the log, and their outcomes. The order of variants and fields is part of the stored format.
+//!
+//! The keyspace is the replicated store of keys, sessions and locks behind `--locks`. Every member applies these
+//! commands in the order of the log, and reads no clock. So even an expiry is a command: when a lock's holder stops
+//! renewing its session, the leader appends a `Timeout`. Some commands need a certain level, which is the version of
+//! the rules that the whole group follows.
 
 use std::time::Duration;
 

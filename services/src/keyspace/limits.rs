@@ -1,4 +1,8 @@
 //! The limits of the keyspace. They decide the outcome of commands, so changing one needs a new level.
+//!
+//! Every member applies each command for itself. If one release allowed more keys than another, the same write would
+//! succeed on some members and fail on others. The level is the version of the rules that the whole group follows, so
+//! it lets all of them switch at the same entry of the log.
 
 use std::time::Duration;
 

@@ -1,4 +1,7 @@
 //! What a client can read.
+//!
+//! A client of the replicated keyspace may ask for all keys under `config/`, for example, and block until they change.
+//! `may_change_with` saves such a read from being run again after each write to an unrelated key.
 
 use std::sync::Arc;
 

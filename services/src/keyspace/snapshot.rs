@@ -1,4 +1,7 @@
 //! The records of a snapshot. Each follows its length, and a list follows its count.
+//!
+//! The keyspace is saved so that a member can load it without replaying the whole log. It can hold megabytes, which is
+//! more than one encoded message may have, so its keys and sessions are written and read one record at a time.
 
 use std::io::{self, Read, Write};
 

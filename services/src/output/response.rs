@@ -1,4 +1,9 @@
 //! What the users of the keyspace and of named locks are told.
+//!
+//! A request such as a write to a key has one `Response`. A lock has a series of `LockEvent`s instead: it is granted
+//! until some time, extended with each renewal, and then released or lost. The errors tell a request that has changed
+//! nothing (`NoQuorum`) from one that may still take effect (`Unknown`). A level is a version of the rules that the
+//! whole group follows.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,8 @@
 //! The work that a member gives its state machine, and what comes back.
+//!
+//! A program's replicated state and the disk both belong to the driver, since the member does no I/O. The member only
+//! decides the next step. When entries are confirmed, for example, it hands out `Task::Apply`, and waits for
+//! `Outcome::Applied` before it goes on.
 
 use group::service::{Excerpt, Position, Progress};
 use history::Entries;

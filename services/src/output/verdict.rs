@@ -1,4 +1,8 @@
-//! The outcome of a claim.
+//! The outcome of a claim, which is a host's request to be the only one that runs a command.
+//!
+//! Suppose that cron starts `folkmoot run --once` on three hosts, each with the key `backup-2026-12-30`. Each appends a
+//! claim to the log, and the first wins. One caller gets `Won` and runs the backup, and the others get `Taken`. This
+//! file also has what the winner reports afterwards, and the list of the runs on record.
 
 use std::time::Duration;
 

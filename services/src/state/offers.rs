@@ -1,4 +1,8 @@
 //! Offers of snapshots between members: a member with a gap in its log asks every peer, and takes the first that fits.
+//!
+//! Suppose that a member returns after a week, and the others have deleted the entries that it has missed. Its state
+//! machine can only go on from a peer's snapshot that reaches past that gap, and belongs to the same history. This file
+//! finds such a peer, and answers the same question from others. The driver downloads the snapshot.
 
 use std::collections::{BTreeMap, BTreeSet};
 
