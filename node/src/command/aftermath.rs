@@ -1,4 +1,8 @@
 //! The notices that `remove` and `person remove` share, about whom a removal has hit and what it has left.
+//!
+//! Removing "Ben" may not shut him out. He may also have an account of that name, or still know the shared URL by which
+//! guests enter the chat in a browser. And if he was the one to page when nobody takes an alert (`--notify-fallback`),
+//! such pages reach nobody. So the reply says what is left to do.
 
 use folkmoot::{Ended, Name, Node, PeerId, Person};
 

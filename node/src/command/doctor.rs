@@ -1,4 +1,8 @@
 //! The command `doctor`: its reply for programs and for people, and what the shell makes of it.
+//!
+//! An operator runs `folkmoot doctor` to learn what is wrong with the group. The member replies with findings, each a
+//! problem with its remedy. The shell command reads the same reply back as `Verdicts`, to tell faults from mere advice.
+//! The member may be of a later release, so that reader accepts kinds of findings that it does not know.
 
 use folkmoot::internal::cluster::{Diagnosis, Elsewhere};
 use folkmoot::text::escape;

@@ -1,4 +1,8 @@
 //! The names under which somebody else's file may be saved (pure).
+//!
+//! If Ana fetches Ben's file into a folder, Ben has chosen its name. That name must not overwrite a file of hers, pass
+//! for an option (`-rf`), or mean a device or a drive on Windows (`nul`, `c:x`). So it is made harmless, and numbered
+//! variants follow for the case that it is taken.
 
 use std::iter::once;
 

@@ -1,4 +1,8 @@
 //! Finds the message that a person means by a handle.
+//!
+//! A message's id is too long to type, so commands also take a short name for it, its handle, such as `%kqxvtr`. Two
+//! messages can have the same one. A command such as `retract` must not hit the wrong message, so it then does nothing,
+//! and the error says what to type for each.
 
 use folkmoot::internal::MessageHandle;
 use folkmoot::{MessageId, Node};

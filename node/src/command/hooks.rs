@@ -1,4 +1,8 @@
 //! The command `hook`.
+//!
+//! A hook is a secret URL with which another program, such as a monitoring system, posts to the chat. This command
+//! creates, lists, moves, confirms and revokes hooks. Each member that serves the web page accepts the posts, so a new
+//! hook has a URL at each, with this member's first. `unreached` names the members that a change has not reached yet.
 
 use folkmoot::{Node, RoomName};
 

@@ -1,4 +1,9 @@
-//! Compares the group's level before and after a command that needs level 4, so that the reply can tell of it.
+//! Lets the reply to a command say whether the command has raised the group's level, or was limited by it.
+//!
+//! The level is the version of the rules that a group follows, and level 4 shuts release 0.1.6 out. Some commands take
+//! their full effect only there, and raise the level if they can. If Ana retracts a password, she must learn either
+//! that the group has risen for good, or that the text is still on the disks and why. So a command notes the obstacles
+//! to level 4 before it acts, and compares them afterwards.
 
 use folkmoot::{Ended, LevelObstacles, Node};
 

@@ -1,4 +1,8 @@
 //! The commands that give up lost voters, and what they say if messages are still not confirmed.
+//!
+//! Suppose that Ben's laptop is stolen, and the group has no quorum without its vote. `remove Ben --lost` removes that
+//! member and has the group go on without it. The removal can succeed while the quorum stays away, for example because
+//! another voter is missing too. The error then also says what has been done, and by which ways Ben could come back.
 
 use folkmoot::Node;
 use group::AwaitedVoter;

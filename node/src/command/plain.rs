@@ -1,4 +1,8 @@
 //! Typed lines of another front end, which mean the same as on the console.
+//!
+//! When somebody types `/topic Lunch` in the web page, the browser sends the line as it is, and the console's parser
+//! reads it here. A typed takeover is refused, because the page has a button for that. The answer to a request for an
+//! invitation is put together here too.
 
 use folkmoot::{Name, Node};
 

@@ -1,4 +1,8 @@
 //! The commands that ask the group for something: an invitation, a lock's release, a vote or a name.
+//!
+//! Each function turns a parsed command into calls to the member, and the result into a reply that any front end can
+//! show. For example, a vote may name its proposal by id, by number, or not at all if only one is open. The command
+//! that sets the number of voters is here too.
 
 use std::time::Duration;
 

@@ -1,4 +1,8 @@
 //! The commands `room` and `topic`.
+//!
+//! A room is a named part of the chat, like a channel. These commands list and change rooms, and show or set a topic.
+//! Replacing a room's topic takes back the earlier text, which has its full effect only under the newer rules of the
+//! group (level 4). So that reply also says whether the group follows those rules.
 
 use std::cmp::Reverse;
 

@@ -1,4 +1,9 @@
 //! The command `takeover`, which goes on without voters that are gone for good.
+//!
+//! If two of three voters burn down, the third can never get a quorum. An operator then names the lost ones, and
+//! accepts that whatever only they had is lost. The leader carries that out, so another member forwards the request.
+//! The missed voters may in fact be running with another history, as after a restore from a backup, so the command
+//! looks for that first.
 
 use folkmoot::{FindingKind, Node};
 use member::takeovers::{GiveUpError, TakenOver};

@@ -1,4 +1,8 @@
 //! `person test`: runs this member's paging command at once.
+//!
+//! To page somebody is to notify them outside the chat, usually on their phone, by the operator's `--notify` or
+//! `--notify-person` command. `person test Ana` gives that command a made-up message and reports how it failed, so that
+//! a broken script shows before a real alert depends on it. The module `notify` registers the function that runs it.
 
 use std::sync::OnceLock;
 

@@ -1,4 +1,7 @@
 //! Chooses between the two ways in which a text can speak of alerts.
+//!
+//! An alert is a problem that monitoring has posted to the chat. When Ana answers one with `/ack`, a person reads that
+//! she "took" it, while a script that searches the output must still find "acknowledged".
 
 /// Who reads a text about alerts.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]

@@ -1,4 +1,7 @@
 //! The lines that say on which day the messages below them were written (pure).
+//!
+//! A message on a terminal shows only its time of day. So when yesterday's messages are followed by today's, a line
+//! with the day goes between them.
 
 use folkmoot::Timestamp;
 

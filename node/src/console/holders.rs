@@ -1,4 +1,7 @@
 //! Who last had each name, and which names have changed hands (pure).
+//!
+//! Suppose that Ben leaves, and somebody else joins as "Ben". A private `@msg Ben` would then go to a stranger. The
+//! console follows the joins and renames here, so that it can warn before it sends such a message.
 
 use std::collections::BTreeMap;
 

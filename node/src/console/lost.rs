@@ -1,4 +1,8 @@
 //! The question that a terminal asks before it gives up a lost laptop.
+//!
+//! If Ben's laptop is a voter and never comes back, the group may have no quorum until somebody gives up its vote. That
+//! loses whatever only the laptop had, so the person must type `yes` first. The question also follows a plain
+//! `@remove Ben` if the group turns out to be waiting for that vote.
 
 use folkmoot::{Node, PeerId};
 

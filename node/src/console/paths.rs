@@ -1,4 +1,6 @@
 //! The completion of paths with Tab. A path takes the rest of its line, so it needs no escapes.
+//!
+//! For example, `/send ~/rep` becomes `/send ~/report.pdf`. Only `/send PATH` and `/fetch ID PATH` take a path.
 
 use std::fs;
 use std::path::{Path, is_separator};

@@ -1,4 +1,8 @@
 //! The questions that a terminal asks before a command that cannot be undone.
+//!
+//! For example, `@remove` of a guest can delete their files for everybody. The command is held here until the person
+//! types `yes`. Only the very next line counts, and only for a minute, so a later "yes" in the conversation confirms
+//! nothing.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,8 @@
 //! A file in the data directory in which a terminal remembers what it has shown.
+//!
+//! After a restart, the console must know how far the person has read, and what they have missed. Each such record is a
+//! small file of JSON that is replaced whole. If it changes faster than the disk writes, only the latest version is
+//! stored. A missing or damaged file counts as no record, and a failed write is only logged.
 
 use std::fs;
 use std::path::{Path, PathBuf};

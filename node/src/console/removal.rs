@@ -1,4 +1,8 @@
 //! What a terminal says after `/remove`: that it is done, and then one thing to do at a time.
+//!
+//! A removed member may still have the group's secret, with which it could join again. So after `/remove Ben` the
+//! console gives the one next step that fits this group, such as `folkmoot open NAME --new-secret`. If the secret has
+//! already changed and Ben has not been here since, that advice is needless, which is what `Met` keeps track of.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,8 @@
 //! What only a terminal understands: `/show`, `/fetch` without a path, and a `#room` after a command that reads.
+//!
+//! All front ends share one parser of commands, and a person at a terminal may type less than it needs. So the typed
+//! line, the draft, is rewritten first: `/history #ops` becomes `/history` with the room apart, and the first digits of
+//! a file's id become the whole id.
 
 use std::path::PathBuf;
 

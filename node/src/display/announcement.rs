@@ -1,4 +1,8 @@
 //! The announcements about members, and the public conversation as somebody outside of the group reads it.
+//!
+//! An announcement is a line such as `**Ben is joining the chat**`. A reader that is no member, such as the file
+//! `chat.log`, gets these lines and the public messages as plain text. The event of a member's own goodbye has no name
+//! in it, so `Reporter` keeps track of that name.
 
 use folkmoot::text::escape;
 use folkmoot::{Event, LeftReason, Name, PeerId};

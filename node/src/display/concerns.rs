@@ -1,4 +1,8 @@
 //! What `doctor` reports about the parts of the program that the member itself does not know.
+//!
+//! `doctor` asks the member for its problems, but the web server and the paging commands live outside it. If the
+//! `--notify` script keeps failing, or the page's certificate is about to expire, that part notes a concern in this
+//! process-wide list and clears it when the trouble ends. `doctor` adds the open ones to its findings.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};

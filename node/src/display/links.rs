@@ -1,4 +1,7 @@
 //! The links to this member's page, for all interfaces that tell a person about them.
+//!
+//! The page is the chat in a browser, which a member serves with `--web`. Its addresses are noted here once, so that a
+//! command which prints the link for guests, for example, needs no access to the web server.
 
 use std::sync::OnceLock;
 

@@ -1,4 +1,7 @@
-//! The links by which a page on a phone opens its message. They hold no credential, so the browser must be signed in.
+//! Links that open one message in the web chat, such as `https://chat.example/?message=ID`.
+//!
+//! When Ana is notified of an alert on her phone, the notification carries such a link, so that a tap takes her to the
+//! alert. The links hold no credential, so the browser must be signed in.
 
 use std::sync::OnceLock;
 

@@ -1,4 +1,7 @@
 //! Texts as QR codes. This is the only file that names qrcode.
+//!
+//! An invitation or a sign-in link is too long to type into a phone, so a terminal or the web page shows it to the
+//! camera.
 
 use qrcode::render::unicode::Dense1x2;
 use qrcode::{Color, EcLevel, QrCode};

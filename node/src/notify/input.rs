@@ -1,4 +1,8 @@
 //! The event that a paging command gets on stdin.
+//!
+//! When a message mentions Ana, the member runs the operator's `--notify` or `--notify-person` command, which may push
+//! it to her phone. The command gets one line of JSON: the message's usual event, and further fields for the
+//! notification, such as a `summary` and the `url` that opens the message.
 
 use chat::call::{Call, PageDetails};
 use folkmoot::mention::Callee;

@@ -1,4 +1,8 @@
 //! Commands, replies and events as JSON, on any front end.
+//!
+//! A program that writes `{"do": "files"}` gets the same reply through stdin, the control socket or the web server.
+//! `request` reads such a command, `line` writes the envelope of every line that goes back, and `event` turns the
+//! member's events into lines. `mentions` adds whom a message mentions, for the web page.
 
 mod event;
 mod line;

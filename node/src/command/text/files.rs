@@ -1,4 +1,7 @@
 //! The answer to `@files` (pure).
+//!
+//! Shared files count against a quota. Somebody who needs room sees here which files take the space, and which message
+//! to retract to free it.
 
 use chat::file::size;
 use folkmoot::internal::MessageHandle;

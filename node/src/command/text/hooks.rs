@@ -1,4 +1,8 @@
 //! The replies about hooks, for programs and for people.
+//!
+//! A hook is a secret URL with which another program, such as a monitoring system, posts to the chat. After
+//! `hook revoke`, for example, a program gets a `HookReply` as JSON, and a person gets a sentence. Both learn which
+//! members the change has not reached yet (`unreached`), and which of the hook's alerts are still open.
 
 use chat::alerts::board::OpenAlert;
 use folkmoot::text::escape;

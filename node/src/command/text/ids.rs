@@ -1,4 +1,6 @@
 //! The short forms of ids (pure).
+//!
+//! The id of a member or a file is too long for a table on a terminal, so a person sees eight characters of it.
 
 use folkmoot::PeerId;
 

@@ -1,4 +1,8 @@
 //! The part of a status for which the member asks others.
+//!
+//! Most of `folkmoot status` is what the member knows by itself. These fields add whether its history is complete, and
+//! why the member that is preferred as leader does not lead. Without that remark, an operator who gave a host the
+//! highest `--priority` would see another one lead, and no reason.
 
 use folkmoot::text::escape;
 use folkmoot::{Name, Timestamp};

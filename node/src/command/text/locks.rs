@@ -1,4 +1,8 @@
 //! The named locks as a table, and the outcome of `unlock`.
+//!
+//! Only one command in the group can hold a named lock, as in `folkmoot lock deploy -- ./deploy.sh`. An operator who
+//! wonders why a deployment waits sees here who holds the lock and who is queued. `unlock` revokes the hold, but the
+//! lock passes on only when the holder's command has had time to stop, so the reply says how long that can take.
 
 use std::time::Duration;
 

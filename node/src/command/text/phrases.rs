@@ -1,4 +1,6 @@
 //! The phrases that several texts share.
+//!
+//! For example, every front end that shows an invitation gives the same warning about who can join with it.
 
 use folkmoot::Address;
 use secure::Invitation;

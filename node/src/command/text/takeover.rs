@@ -1,4 +1,8 @@
 //! What the reply to `takeover` says.
+//!
+//! With `folkmoot takeover`, an operator has the group go on without voters that are gone for good. Whatever only they
+//! had is lost. So the reply says where the surviving history ends, by index and by time, and whether the group has a
+//! quorum again.
 
 use folkmoot::Timestamp;
 use serde::Serialize;
