@@ -1,4 +1,7 @@
 //! The program's name: it answers to the name by which it was called.
+//!
+//! The same program is built as both `folkmoot` and `node`. A line such as `folkmoot: an internal fault ...` begins
+//! with the name that the person has typed.
 
 use std::env;
 use std::ffi::OsStr;

@@ -1,4 +1,7 @@
 //! The signals that ask the program to end, as a stream.
+//!
+//! On Ctrl-C a member should say goodbye to its group before it exits. So the signals are caught, and a loop waits for
+//! the next one beside its other work.
 
 use std::io;
 

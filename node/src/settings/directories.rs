@@ -1,4 +1,8 @@
 //! The user's own directories, in which `open`, `dev` and `spawn_mesh.sh` leave what other commands must find.
+//!
+//! After `folkmoot open team` in one terminal, `folkmoot status` in another must find that member without being given a
+//! path. So both derive the same places from the environment: a data directory for the groups that `open` saves, and a
+//! private runtime directory for control sockets and for the presence files that members lock while they run.
 
 use std::path::{Path, PathBuf};
 use std::{env, fs, io};

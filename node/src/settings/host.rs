@@ -1,4 +1,8 @@
 //! The name of this machine, after which members are often called.
+//!
+//! A service on `db1.example.org` is called `db1` unless its settings name it. A generated host name can be longer than
+//! a member's name may be, so this machine's own is shortened rather than refused. A command that looks for the member
+//! by the long name shortens it in the same way.
 
 use std::fs;
 use std::process::Command;

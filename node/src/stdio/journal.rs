@@ -1,4 +1,7 @@
 //! The form of lines for systemd's journal, which adds the time itself and reads a priority from a prefix.
+//!
+//! When the member runs as a service, a warning goes to stderr as `<4>text`, so that `journalctl -p warning` finds it.
+//! On a terminal the prefix is left out.
 
 use std::sync::LazyLock;
 

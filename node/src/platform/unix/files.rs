@@ -1,4 +1,7 @@
 //! Symbolic links, and the place of a user's data.
+//!
+//! Some links point to whatever is current, such as the log file or a member's control socket. A reader must never find
+//! such a link missing, so it is replaced by a rename. Windows has a file with the same two items.
 
 use std::path::Path;
 use std::{fs, io};

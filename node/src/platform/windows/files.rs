@@ -1,4 +1,7 @@
 //! Symbolic links, and the place of a user's data.
+//!
+//! This mirrors `unix/files.rs`, so that callers need no `cfg`. Where Unix gets a link, for example to the current log
+//! file, Windows goes without. Saved groups live directly under `%LOCALAPPDATA%`.
 
 use std::io;
 use std::path::Path;

@@ -1,4 +1,8 @@
 //! The refusal of `folkmoot run`, whose promises rest on process groups and the control socket.
+//!
+//! On Unix, a job that only the leader may run is stopped in time, with all its children, even if its member hangs.
+//! This file has the same items as `unix/job`, so that callers need no `cfg`. Whatever would start a job or a health
+//! check returns an error, and the rest does nothing.
 
 use std::ffi::{OsStr, OsString};
 use std::io;

@@ -1,4 +1,7 @@
 //! This process, and the one signal that it can get.
+//!
+//! This mirrors `unix/process.rs`, so that callers need no `cfg`. That signal is Ctrl-C. Windows has no hangup and no
+//! systemd, so functions such as `report_ready` do nothing.
 
 use std::io;
 use std::os::windows::process::CommandExt as _;

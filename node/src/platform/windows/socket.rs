@@ -1,4 +1,8 @@
 //! The refusal of the control socket.
+//!
+//! On Unix, commands such as `folkmoot status` reach a running member through a Unix socket. The Windows build has
+//! none. This file has the same items as `unix/socket.rs`, so that callers need no `cfg`: no directory is ever found,
+//! and binding or connecting returns an error.
 
 use std::io;
 /// A stand-in that is never created.

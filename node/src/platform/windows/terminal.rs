@@ -1,4 +1,8 @@
 //! Stdin and stdout, and the console behind them.
+//!
+//! The chat needs the window's size to wrap its lines, and must hide an invitation while it is pasted. This file does
+//! that with the Windows console. It mirrors `unix/terminal.rs`, so the functions that only a Unix terminal needs are
+//! here too, and do nothing.
 
 use std::io::{self, Read as _, Write as _};
 

@@ -1,4 +1,8 @@
 //! An idle process that shows whether a signal has reached its process group.
+//!
+//! A process that gets SIGTERM cannot tell whether it alone was signalled, as by kill(1), or its whole group, as by
+//! timeout(1). `run --once` must know, or its command would get the signal twice or never. So it keeps an idle shell in
+//! the group, and looks whether that has died. `folkmoot lock` uses one to notice a Ctrl-C that its command traps.
 
 use std::io::{self, Read as _, Write as _};
 use std::os::fd::OwnedFd;

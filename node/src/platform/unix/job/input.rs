@@ -1,4 +1,8 @@
-//! The stdin of a job. The supervisor's own is its connection, so the first byte on that carries the job's, if it has any.
+//! Passes stdin on to a job, the command that the program runs for the group.
+//!
+//! A separate process, the supervisor, starts the job. It cannot hand down its own stdin, which is its connection to
+//! the process that started it. So the first byte on that connection carries the job's stdin as a file descriptor
+//! (`SCM_RIGHTS`), if the job is to have any.
 
 use std::io::{self, IoSlice, IoSliceMut};
 use std::mem::MaybeUninit;

@@ -1,4 +1,15 @@
 //! The processes of the commands that `folkmoot run` starts, and of health checks.
+//!
+//! A job that only the leader may run must stop in time even if its member hangs or is killed. So this program starts
+//! itself again as a supervisor, which owns the job.
+//!
+//! - `supervisor` is that process, `input` passes it the job's stdin, and `sentinel` kills the job if the supervisor
+//!   dies.
+//! - `program` finds and starts a command, `family` finds all that it has started, and `helpers` recognizes the
+//!   background processes of OpenSSH, GnuPG and git among them.
+//! - `foreground` runs the command of `run --once`. `relay` passes signals on to it, `canary` shows which have reached
+//!   it already, `recorder` keeps the end of its stderr, and `reporter` delivers its result to a member that was away.
+//! - `terminal` shares the terminal with the command of `folkmoot lock`, and `check` runs a health check.
 
 mod canary;
 mod check;

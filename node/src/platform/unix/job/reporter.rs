@@ -1,4 +1,8 @@
 //! The background process that `run --once` leaves behind when its member is away.
+//!
+//! Suppose that a nightly backup ends while the local member is down for an upgrade. Unless the group learns the exit
+//! code, it lists the run as lost. So `run --once` starts this program again, detached, to deliver the result when the
+//! member is back, and can itself exit.
 
 use std::ffi::{CStr, OsStr};
 use std::os::fd::RawFd;
