@@ -1,4 +1,7 @@
 //! A running member that follows its secret file and its list of allowed members.
+//!
+//! An operator rotates the group's secret, or takes an id off the list of `--allow-file`, by changing a file on each
+//! host. These two tasks hand the new content to the member, so that the change needs no restart.
 
 use folkmoot::{AllowFile, Node, SecretFile};
 use futures::stream::{BoxStream, Fuse, StreamExt as _};

@@ -1,4 +1,8 @@
 //! The secrets that a file had before, which stay beside it as `secret.old`, `secret.old-2`, and so on.
+//!
+//! When Ana rejoins her group with a new secret, the file that is overwritten may hold the only copy of the old one, so
+//! a copy is kept. The copies also let `folkmoot open --rejoin` refuse an invitation with an outdated secret, which a
+//! removed person still has.
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};

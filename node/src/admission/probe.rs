@@ -1,4 +1,7 @@
 //! Questions to a running member, from a process that is no member.
+//!
+//! A process may need to know who is at an address without joining. For example, a newcomer checks that the member
+//! which answers is the one that invited it. A host name can have several socket addresses, so each is tried in turn.
 
 use std::net::SocketAddr;
 

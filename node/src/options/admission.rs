@@ -1,4 +1,8 @@
 //! The options that say who may join: secrets, invitations and allowed ids.
+//!
+//! A member gets the group's secret either from a file or, at its first start, from an invitation. A service passes
+//! `--invite-file` at every start, so the invitation is used only while the data directory has no identity or the
+//! secret file is missing. Until the invitation has been read, a random secret stands in.
 
 use std::path::PathBuf;
 

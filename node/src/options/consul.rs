@@ -1,4 +1,8 @@
 //! The options of the API for Consul's clients.
+//!
+//! With `--consul 8500`, a member serves the keys and sessions of Consul's HTTP API, so that programs written for
+//! Consul can use the group for their locks. Whoever reaches that port can change any key. So it listens on loopback,
+//! and any other address needs a token, and HTTPS unless that is waived.
 
 use std::net::{IpAddr, Ipv4Addr};
 use std::path::PathBuf;

@@ -1,4 +1,8 @@
 //! The command line of `folkmoot dev`: a member's options, with the defaults of a throwaway group.
+//!
+//! Somebody who wants to try `folkmoot lock` or a Consul client should not have to set up a group first. `dev` fills in
+//! the names, the ports and a single voter, and refuses the options that would join others or keep data. A default port
+//! may give way to a free one, while a port that the person has named may not.
 
 use super::arguments::Arguments;
 use super::member::Options;

@@ -1,4 +1,8 @@
 //! The options of the gateway for clients of the byte protocol.
+//!
+//! The gateway is a TCP port through which simple chat clients take part without being members. Nothing on it is
+//! encrypted, so it stays on loopback even if `--bind` opens the member to other machines. Somebody who gives
+//! `--bind 0.0.0.0 --gateway 9000` probably expects otherwise, and gets a warning.
 
 use std::net::IpAddr;
 use std::path::PathBuf;

@@ -1,4 +1,8 @@
 //! The options for paging people.
+//!
+//! To page somebody is to notify them outside the chat, usually on their phone. The member does that by running a shell
+//! command of the operator's, for example when an alert mentions `@ana`. Repeats and a fallback person would do nothing
+//! without such a command, so those options are refused without one.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;

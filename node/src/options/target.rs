@@ -1,4 +1,7 @@
 //! The options by which `folkmoot lock` and `folkmoot run --once` choose a running member.
+//!
+//! These commands start no member, but talk to one on this machine through its control socket. If several run here,
+//! `--group ops` or `--member db1`, for example, says which.
 
 use std::path::PathBuf;
 

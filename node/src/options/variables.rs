@@ -1,4 +1,8 @@
 //! What a member would make of the variables in a service's settings.
+//!
+//! A service sets its options as variables, such as `FOLKMOOT_DATA_DIR`, in a file. A misspelt name sets nothing, and a
+//! bad value stops the next start. `folkmoot check` and `--config` find both here, by giving the variables to the
+//! member's own parser without starting a member.
 
 use std::ffi::OsString;
 

@@ -1,4 +1,7 @@
 //! Short ids of files. The shell completes them itself, because it verifies a download by the whole id.
+//!
+//! A person may give `folkmoot fetch` only the first digits of an id, such as `3fa9`, as with a commit in git. The
+//! shell command then asks the running member for its files and its history, and looks for the one id that begins so.
 
 use std::collections::BTreeSet;
 

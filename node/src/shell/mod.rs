@@ -1,4 +1,15 @@
 //! The shell commands that start no member. Most of them ask a running one through its control socket.
+//!
+//! - `ask` gives a simple command such as `folkmoot status`. `find` chooses the member, `member` and `connection` talk
+//!   to it, and `answer` holds its reply.
+//! - `people` and `rooms` check arguments first, `piped` reads a message from stdin, and `file_ids` completes short
+//!   ids.
+//! - `pages` prints `history` and `search`, and `export` writes the chat as a document. `cursor` reads a history to its
+//!   end.
+//! - `send`, `fetch`, `backup` and `restore` move files, with the help of `streams`, `progress` and `writeback`.
+//! - `lock` runs a command under the named lock that `hold` keeps, and `once` runs one on a single host of the group.
+//! - `init` writes a service's settings, `check` finds mistakes in them, `secret` edits secret files, and `invite`
+//!   prints an invitation.
 
 mod answer;
 mod ask;

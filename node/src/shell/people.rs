@@ -1,4 +1,8 @@
 //! The checks of `folkmoot person` that come before the member is asked.
+//!
+//! That command manages the accounts of people who chat in a browser. Its arguments arrive here as the fields of a JSON
+//! request. A mistake such as `person add Ana Ben` is caught first, so that the error speaks of the command line and
+//! not of JSON.
 
 use serde_json::Value;
 

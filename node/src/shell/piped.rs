@@ -1,4 +1,8 @@
 //! The text of a message that comes from stdin.
+//!
+//! A script can pipe a report into the chat, with `--stdin` or with `-` as the text. The first waits as long as it
+//! takes. A lone `-` may also be meant as a dash, so it stands for stdin only if something is piped in. The text may be
+//! UTF-8 or UTF-16, and loses its colour codes and its last line break.
 
 use std::io::{self, BufRead as _, IsTerminal as _, Read as _};
 use std::sync::mpsc;

@@ -1,4 +1,7 @@
 //! A line on stderr that shows how far a long command is, if a person watches.
+//!
+//! `folkmoot send` or `folkmoot backup` can take minutes. The line is redrawn in place and cleared at the end. It is
+//! left out if stderr is no terminal, so that a script's log stays clean.
 
 use std::io::{self, IsTerminal as _, Write as _};
 use std::time::{Duration, Instant};

@@ -1,4 +1,7 @@
 //! What the shell checks before it gives a command that concerns rooms.
+//!
+//! The actions of a command share one set of arguments, so the parser accepts `folkmoot hook revoke ci --room ops`,
+//! where the room means nothing. Such a line is refused here, before the running member is asked.
 
 use serde_json::Value;
 

@@ -1,4 +1,8 @@
 //! The command `folkmoot secret`: questions about secret files, and their changes.
+//!
+//! Whoever has the group's secret can join. A file can hold several, so that an operator can rotate the secret without
+//! cutting members off: `add` a new one, `promote` it once every host has it, and `drop` the old one. This command only
+//! edits the file, which a running member reads again by itself. A secret can also be dictated as 24 words.
 
 use folkmoot::{Secret, SecretFile, SecretFileError, Secrets};
 use secure::{SecretsError, WordsError};

@@ -1,4 +1,7 @@
 //! Syncing a file in the background while it is written, so that the final sync has little left to do.
+//!
+//! `folkmoot fetch` syncs a download before it gives the file its name. With a large file, one sync at the end would
+//! keep the person waiting after the last byte has arrived. So a second thread syncs every few megabytes meanwhile.
 
 use std::fs::File;
 use std::io::{self, Write as _};

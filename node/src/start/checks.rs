@@ -1,4 +1,8 @@
 //! `--host-check` and `--job-check`: shell commands as the member's checks.
+//!
+//! An operator can supply a test of whether this machine is fit to run the leader's job, and one of whether the running
+//! job is well, such as `curl -f localhost/health`. The member only knows checks as functions that pass or give a
+//! reason. This file wraps each command in such a function, in which exit code 0 passes.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 

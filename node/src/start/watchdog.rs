@@ -1,4 +1,7 @@
 //! The signs of life for a service manager, which restarts a member that hangs.
+//!
+//! With `WatchdogSec=`, systemd expects a notification at regular intervals. A mere timer would go on sending them
+//! while the member is stuck. So each one waits for the member to answer a cheap question, whatever the answer is.
 
 use folkmoot::Node;
 use transport::runtime::sleep;

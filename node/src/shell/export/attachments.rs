@@ -1,4 +1,8 @@
 //! The files that `folkmoot export --files` saves beside its document.
+//!
+//! An exported chat should still open the files that people shared. So each is fetched from the member into a
+//! directory, as `ID-report.pdf` for example, and the document links to that copy. A file that cannot be had does not
+//! stop the export, but makes it fail at the end.
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -1,4 +1,8 @@
 //! What an export reads of a message.
+//!
+//! `folkmoot export` gets the history from a member as JSON, and writes it as Markdown or HTML. Some entries are
+//! actions rather than text. For example, the reaction `ack` to an alert says that somebody is dealing with it, and is
+//! written as "took the alert: DiskFull".
 
 use serde::Deserialize;
 

@@ -1,4 +1,8 @@
 //! `folkmoot open --new-secret`: the first step of a change of the secret, which the others follow with `--rejoin`.
+//!
+//! After Ana has removed Ben from a group of laptops, he still has its secret. She restarts with this option, which
+//! gives her member a new one and cuts everybody off until she invites them again. A group with a fixed number of
+//! voters is refused, because that would only cut her off from the voters.
 
 use std::path::Path;
 

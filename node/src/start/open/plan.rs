@@ -1,4 +1,8 @@
 //! Whether `folkmoot open` creates, joins or resumes (pure). No plan replaces the secret of a saved group.
+//!
+//! `folkmoot open team` is one command for all three, so the choice follows from what is saved under that name and what
+//! the person has given. For example, an unknown invitation for a name that is already saved may lead to another group,
+//! and is refused. The whole decision is the table in `decide`.
 
 /// What the group's directory holds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

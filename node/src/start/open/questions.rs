@@ -1,4 +1,8 @@
 //! The questions of `folkmoot open`.
+//!
+//! Somebody who types just `folkmoot open team` for the first time is asked for a name, and for an invitation unless
+//! they want to create the group. An invitation can hold the group's secret, so it stays hidden while it is pasted. A
+//! bad name or invitation repeats the question, and Ctrl-C gives up.
 
 use folkmoot::Name;
 use folkmoot::text::escape;
