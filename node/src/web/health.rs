@@ -1,4 +1,9 @@
 //! Health for load balancers and supervisors (pure).
+//!
+//! A load balancer that must send traffic to the leader polls `/leader` on each member, and a supervisor polls
+//! `/health`. This file gives the yes or no for each such path, and the JSON that explains it. `/leader` goes by the
+//! lease, which expires at a leader that is cut off before the next one starts, so that two members do not both say
+//! yes.
 
 use folkmoot::{Status, Unready};
 use serde_json::json;

@@ -1,4 +1,7 @@
-//! The numbers of the system about this process, under the names that all programs use for it.
+//! The metrics of this process, such as its memory and its open files, read from `/proc`.
+//!
+//! They have the names that Prometheus's client libraries use, such as `process_open_fds`, so that existing dashboards
+//! and alerts work for a member too.
 
 use std::fs;
 use std::sync::OnceLock;

@@ -1,4 +1,8 @@
 //! The refusals of the routes that need a token.
+//!
+//! A browser proves who it is with the token from a link: a guest's shared URL, or an account's own sign-in link. If
+//! Ana opens a link that has since been replaced, a bare 401 would not tell her what to do. So each refusal has a
+//! sentence with the remedy, and those that the page must tell apart also have a code.
 
 use chat::EndedLink;
 use folkmoot::{Guests, Token};

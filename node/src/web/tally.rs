@@ -1,4 +1,7 @@
 //! Sums of what is in use, such as open questions or unread bytes.
+//!
+//! The web server limits what browsers may have in progress at once. Each request or stream holds a `Share` of the sum,
+//! which is given back on drop. So the sum stays right however the task ends, even if the browser disconnects halfway.
 
 use std::cell::Cell;
 use std::rc::Rc;

@@ -1,4 +1,8 @@
 //! The answers of a member that waits for its group to be founded: it is healthy, and not ready.
+//!
+//! The first host of a group with three fixed voters may have to wait for the others. The full web server needs a
+//! running member, but a supervisor that gets no answer from `/health` would restart the process. So this small server
+//! stands in: it answers 200 there, and 503 to everything else.
 
 use std::convert::Infallible;
 use std::time::Duration;

@@ -1,4 +1,8 @@
 //! Tests of what members make of a rendered post: which alerts it has, whom they call, and which posts are its copies.
+//!
+//! A monitoring system posts to a hook's URL, and the body is rendered as a chat message. Members then read the alerts
+//! back from that message. These tests cover both steps together. For example, naming Ben in the URL must notify him of
+//! every alert in the post, without making any of them count as a different alert.
 
 use chat::alerting::{Calls, Report};
 use chat::mention::Audience;
