@@ -159,8 +159,8 @@ impl Presence {
                     former.see_off(peer, Unreachable::Restarted, &mut news);
                 }
                 let is_absent = notes.absent.contains(&peer);
-                let adaptive_timeout = overlay::stretch(self.timeout, view.roster.members().count());
-                self.members.insert(peer, Member::new(home.incarnation, is_absent, adaptive_timeout, view.now));
+                let wait = overlay::stretch(self.timeout, view.roster.members().count());
+                self.members.insert(peer, Member::new(home.incarnation, is_absent, wait, view.now));
             }
             let Some(member) = self.members.get_mut(&peer) else { continue };
             if !is_me {

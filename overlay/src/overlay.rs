@@ -232,9 +232,8 @@ impl Overlay {
             return self.differences.end(from);
         }
         // While a large mesh forms, tables differ by design, because news is held back.
-        let adaptive_timeout =
-            if self.gathering.is_busy(now) { stretch(COMPARE_AFTER, self.known()) } else { COMPARE_AFTER };
-        if self.differences.note(from, adaptive_timeout, now) {
+        let wait = if self.gathering.is_busy(now) { stretch(COMPARE_AFTER, self.known()) } else { COMPARE_AFTER };
+        if self.differences.note(from, wait, now) {
             debug!(peer = %from, "its table differs from this one");
             let mut versions: Vec<_> = self.versions().collect();
             versions.sort_unstable();

@@ -136,7 +136,7 @@ impl Group {
             // A slow link is listed for the end that is at fault, or for both ends if that is open. A voter that is not
             // congested reaches a quorum promptly, and so has shown that the fault is at the far end.
             let is_cleared = !vitals.is_congested && voters.contains(&member);
-            // If nobody can relieve a congested leader, it may well be the others whose links are thin.
+            // A congested member that still leads has found no better heir, so the others' links may be the thin ones.
             let suspects_far_end = is_cleared || Some(member) == leader;
             for &(peer, delay) in vitals.slow_links.iter().filter(|(peer, _)| self.engine.members.is_reached(*peer)) {
                 if !is_cleared {

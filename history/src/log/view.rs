@@ -74,7 +74,7 @@ impl<P: Peer> Log<P> {
         missing.into_iter().collect()
     }
 
-    /// Returns the missing voters that have reported a failed disk, in order.
+    /// Returns the voters that have reported a failed disk, in order.
     pub fn failed_voters(&self) -> Vec<P> {
         let mut failed = self.voters();
         failed.retain(|voter| self.peers.has_failed_disk(*voter));

@@ -67,7 +67,7 @@ impl Answers {
                 lines.push(Shown::Complaint(notice.into()));
             }
             if outcome.is_err() && has_draft && report.send(()).is_err() {
-                lines.push(Shown::ShowReply("the Up key brings back what you typed".into()));
+                lines.push(Shown::Answer("the Up key brings back what you typed".into()));
             }
             Box::new(move || {
                 if let Ok(Reply::Sent { message, state: Some(state), .. }) = outcome {
@@ -99,9 +99,9 @@ impl Answers {
                 let posts = posts.clone().last(*wanted);
                 self.page(&posts, View { folds_alerts: false, ..View::BRIEF }, history::found_on_terminal).await
             }
-            Ok(Reply::Files(space)) => vec![Shown::ShowReply(files::space(space, Ids::Short))],
+            Ok(Reply::Files(space)) => vec![Shown::Answer(files::space(space, Ids::Short))],
             Ok(Reply::Stored { file, copies, .. }) => {
-                vec![Shown::ShowReply(notices::stored(file, *copies, Ids::Short))]
+                vec![Shown::Answer(notices::stored(file, *copies, Ids::Short))]
             }
             // The reaction's own line says the same, unless the message has other alerts too.
             Ok(Reply::Alerts(AlertReply::Acked(acked))) if acked.is_whole => Vec::new(),
@@ -115,17 +115,17 @@ impl Answers {
                     &self.node,
                 )
                 .await;
-                lines.extend(url.text().map(Shown::ShowReply));
-                lines.extend(level.text.clone().map(Shown::ShowReply));
+                lines.extend(url.text().map(Shown::Answer));
+                lines.extend(level.text.clone().map(Shown::Answer));
                 lines
             }
             Ok(Reply::Topic { topic: Some(topic), unreached: None, .. }) if !topic.text.is_empty() => {
                 let time = Clock::local().date_and_time(topic.at);
-                vec![Shown::ShowReply(format!("{} (set by {} at {time})", escape(&topic.text), topic.by))]
+                vec![Shown::Answer(format!("{} (set by {} at {time})", escape(&topic.text), topic.by))]
             }
             _ => {
                 let mut shown = reply::shown(outcome, &self.node, Ids::Short, Wording::ForPeople, now());
-                if let Some(Shown::ShowReply(text)) = &mut shown
+                if let Some(Shown::Answer(text)) = &mut shown
                     && outcome.as_ref().is_ok_and(has_times)
                 {
                     *text = Clock::local().convert_all(text);

@@ -70,8 +70,8 @@ impl Overlay {
         } else {
             self.send(&[collector], Message::Changes(vec![change]));
         }
-        let adaptive_timeout = stretch(AWAIT_ECHO, self.known());
-        self.reports.give_up_at.get_or_insert(now + adaptive_timeout);
+        let wait = stretch(AWAIT_ECHO, self.known());
+        self.reports.give_up_at.get_or_insert(now + wait);
     }
 
     /// Returns the peer that collects the reports of the peer with this number.

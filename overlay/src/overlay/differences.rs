@@ -30,8 +30,8 @@ impl Differences {
     ///
     /// One comparison at a time usually mends all differences. While a large group starts on a busy machine, one with
     /// each neighbour would keep everybody busy, and so the tables different.
-    pub(super) fn note(&mut self, peer: PeerId, adaptive_timeout: Duration, now: Instant) -> bool {
-        let is_over = |since: Instant| now.saturating_duration_since(since) >= adaptive_timeout;
+    pub(super) fn note(&mut self, peer: PeerId, wait: Duration, now: Instant) -> bool {
+        let is_over = |since: Instant| now.saturating_duration_since(since) >= wait;
         let since = self.since.entry(peer).or_insert(now);
         let is_due = is_over(*since) && self.compared.is_none_or(is_over);
         if is_due {

@@ -82,9 +82,7 @@ impl Post {
 impl Stamp {
     /// Returns an annotation that has only the message's key, which suffices to look up a retraction.
     pub(crate) fn annotation(&self) -> Annotation {
-        let mut annotation = Annotation::default();
-        annotation.key = self.key;
-        annotation
+        Annotation { key: self.key, ..Annotation::default() }
     }
 
     /// Returns true if this message was sent before another, as far as anybody can tell.

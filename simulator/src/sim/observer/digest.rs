@@ -74,7 +74,7 @@ impl Drop for Digest {
         let appended = OpenOptions::new()
             .create(true)
             .append(true)
-            .open(&file)
+            .open(file)
             .and_then(|mut file| file.write_all(line.as_bytes()));
         appended.expect("SIM_DIGESTS names a file that can be written");
     }

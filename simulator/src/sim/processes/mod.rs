@@ -276,8 +276,7 @@ impl Processes {
         mutations: &Mutations,
         now: Now,
     ) -> Member {
-        let mut setup = Setup::default();
-        setup.presence = presence;
+        let mut setup = Setup { presence, ..Setup::default() };
         setup.chat.serves_devices = self.serves_devices;
         setup.chat.is_pager = workload.pager.is_some();
         setup.chat.paging = self.paging.clone().filter(|_| setup.chat.is_pager).unwrap_or_default();

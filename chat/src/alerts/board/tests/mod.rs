@@ -356,8 +356,7 @@ impl Log {
 
     fn post(&mut self, minute: u64, series: &str, text: &str) -> MessageId {
         let alert = Alert::new(HookId([0; 32]), text.into(), (series, &self.len.to_be_bytes()), [0; 4]);
-        let mut annotation = Annotation::default();
-        annotation.key = Some((Person::HOOK, alert.key));
+        let annotation = Annotation { key: Some((Person::HOOK, alert.key)), ..Annotation::default() };
         self.append(minute, Person::HOOK, "prom", text, &annotation)
     }
 
@@ -373,8 +372,7 @@ impl Log {
     }
 
     fn reply(&mut self, minute: u64, name: &str, target: MessageId, text: &str) {
-        let mut annotation = Annotation::default();
-        annotation.reply_to = Some(target);
+        let annotation = Annotation { reply_to: Some(target), ..Annotation::default() };
         self.append(minute, Person([name.as_bytes()[0]; 6]), name, text, &annotation);
     }
 
