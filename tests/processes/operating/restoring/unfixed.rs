@@ -1,6 +1,7 @@
 //! Groups without `--voters` after a restore, a restart without disks, or the return of an old copy.
 
-use std::fs;
+use std::time::Duration;
+use std::{fs, thread};
 
 use mesh_tests::places::{eventually, history, place_of, say_confirmed, until_voters};
 use mesh_tests::{Cluster, Launch, Peer, ports};
@@ -106,6 +107,8 @@ fn tokens_grow_when_a_group_without_disks_starts_again() {
     for _ in 0..8 {
         tokens.push(fence(mesh.start(mesh.launch("ana"))));
         mesh.leave("ana");
+        // Only the clock orders two such groups, and a token has it in tenths of a second.
+        thread::sleep(Duration::from_millis(100));
     }
     assert!(tokens.is_sorted_by(|earlier, later| earlier < later), "{tokens:#?}");
 }
