@@ -1,7 +1,7 @@
 //! The program's entry point, which chooses a subcommand or a front end.
 //!
 //! One binary plays several parts. It may have been started again by itself, as the supervisor of a job or to report a
-//! run's end, which [`run()`] checks first. Otherwise the command line names either a subcommand such as
+//! run's end, which `run` checks first. Otherwise the command line names either a subcommand such as
 //! `folkmoot status`, which starts no member, or a member of the group chat with one of three front ends: the console,
 //! JSON, or none for a service.
 //!
