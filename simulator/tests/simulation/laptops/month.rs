@@ -266,7 +266,7 @@ impl Month {
     fn note_logged(&mut self, host: HostId) {
         let Some(group) = self.world.group(host) else { return };
         let log = group.history().log();
-        for lines in log.lines().map(|(_, lines)| lines).chain(log.undecided_lines()) {
+        for lines in log.records().map(|(_, lines)| lines).chain(log.undecided_records()) {
             self.logged.extend(lines.ids());
         }
     }
