@@ -17,6 +17,9 @@ const GIVE_UP: &str = "run `folkmoot remove NAME --lost` for each missing laptop
 const TAKE_OVER: &str = "the laptops from before the restore cannot bring their votes back, so type `@takeover` in the \
     chat, or run `folkmoot takeover` with their names";
 
+/// The log records the time of a takeover in steps of this length.
+const TAKEOVER_TIME_STEP: Duration = Duration::from_millis(100);
+
 /// Drops or softens the findings that presume members which are always on.
 pub(crate) fn excuse_absence(findings: &mut Vec<Finding>, member: &Member) {
     let group = member.group();
@@ -45,7 +48,13 @@ fn awaits_takeover_after_restore(member: &Member) -> bool {
     let Some(restore) = member.chat().last_restore() else { return false };
     let restored_at = Duration::from_millis(restore.as_millis());
     let taken_over_at = group.history().log().last_takeover_time();
-    group.voter_view().is_restored() && taken_over_at.is_none_or(|time| time < restored_at)
+    group.voter_view().is_restored() && !is_takeover_since(restored_at, taken_over_at)
+}
+
+/// Returns true if a takeover has followed a restore.
+fn is_takeover_since(restored_at: Duration, taken_over_at: Option<Duration>) -> bool {
+    // The takeover's time is rounded down, so one that a script runs right after the restore can seem to precede it.
+    taken_over_at.is_some_and(|time| restored_at < time + TAKEOVER_TIME_STEP)
 }
 
 /// Turns a lost quorum into the advice to wait. It remains a fault if nobody can be expected to end it by coming back.
@@ -56,5 +65,18 @@ fn explain_wait(found: &mut Finding, awaited: &Awaited) {
     match awaited.outlook() {
         Some(outlook) => *found = Finding::new(FindingKind::AwaitingVoters, found.members.clone(), outlook),
         None => found.remedy = GIVE_UP,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_takeover_in_the_same_tenth_of_a_second_counts_as_following_the_restore() {
+        let restored_at = Duration::from_millis(52_550);
+        let recorded = [None, Some(52_400), Some(52_500), Some(52_600)];
+        let verdicts = recorded.map(|millis| is_takeover_since(restored_at, millis.map(Duration::from_millis)));
+        assert_eq!(verdicts, [false, false, true, true]);
     }
 }
