@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use crate::alertmanager::{PROGRAM, fire, start};
 use crate::attention::turn_notifications_on;
-use crate::browsing::{DESK, PHONE, join};
+use crate::browsing::{DESK, PHONE, SENDS_HELD_LINE, join};
 use crate::rooms::{create, enter, must, mute, say_in, until_all, until_lines};
 use crate::signing_in::{IS_CONNECTED, page_of};
 use crate::working::click;
@@ -118,5 +118,7 @@ fn append_to_first(browser: &Browser, text: &str) {
     browser.until("document.querySelector('[name=edit]')");
     browser.run("document.querySelector('[name=edit]').click()");
     browser.types("#text", &format!("{text}\n"));
+    // The page holds back a line that is typed right after a move.
+    browser.until(SENDS_HELD_LINE);
     browser.until("document.querySelector('.edited')");
 }
