@@ -5,6 +5,7 @@
 //! loses its connection before the answer, for example, it repeats the command with the same key, and Ben gets the text
 //! once.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use group::{MsgError, Now, Private, Timestamp};
@@ -12,7 +13,7 @@ use history::MessageId;
 use overlay::PeerId;
 
 use super::{Context, People};
-use crate::id::MessageKey;
+use crate::id::{MessageKey, Person};
 use crate::identity;
 use crate::private::mailbox::{KeepError, Kept};
 use crate::private::repeats::{FirstSending, Progress};
@@ -64,7 +65,8 @@ impl Sending<'_> {
     /// See [`KeepError`].
     pub fn keep(&mut self, author: PeerId, to: &str, text: String) -> Result<Kept, KeepError> {
         let id = self.cx.group.next_private_id();
-        self.keep_as(id, author, to, text, self.cx.now)
+        let wall = self.unused_time(author);
+        self.keep_as(id, author, to, text, Now { wall, ..self.cx.now })
     }
 
     /// Like [`msg`](Self::msg), but a repeat with the same key is the same message. It is sent again only if no receipt
@@ -122,12 +124,27 @@ impl Sending<'_> {
             }
             None => {
                 let id = self.cx.group.next_private_id();
-                self.keep_as(id, author, to, text, Now { wall: date(written_at, now.wall), ..now })?
+                let wall = date(written_at, self.unused_time(author));
+                self.keep_as(id, author, to, text, Now { wall, ..now })?
             }
         };
         let sending = FirstSending { id: kept.id, sent_at: kept.sent_at, progress: Progress::Waiting };
         self.cx.chat.remember_sending(fingerprint, sending);
         Ok(kept)
+    }
+
+    /// Returns the first time from now on that none of an author's waiting messages bears.
+    ///
+    /// Once a message is read and its text is erased, its recipient knows a repeat only by its author and its time. A
+    /// second message of the same millisecond would pass for such a repeat, and be dropped with a receipt.
+    fn unused_time(&self, author: PeerId) -> Timestamp {
+        let kept = self.cx.chat.kept(Person::of(author));
+        let used: BTreeSet<u64> = kept.iter().map(|kept| kept.sent_at.as_millis()).collect();
+        let mut millis = self.cx.now.wall.as_millis();
+        while used.contains(&millis) {
+            millis += 1;
+        }
+        Timestamp::from_millis(millis)
     }
 
     /// Makes another attempt to deliver a message, and returns the id of that attempt.

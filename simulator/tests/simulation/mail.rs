@@ -39,7 +39,9 @@ fn a_message_for_an_absent_member_outlives_its_sender_and_any_server() {
 
 #[test]
 fn a_message_is_shown_once_whoever_returns_first() {
-    play_all(&testkit::seeds("SIM", 200, 24), |seed| {
+    // In these two, Ben reads the sender's first repeat before the keepers' copies of the others arrive.
+    let seeds = [testkit::seeds("SIM", 200, 24), vec![149, 164]].concat();
+    play_all(&seeds, |seed| {
         let mut dice = SmallRng::seed_from_u64(seed);
         let (mut world, servers, [ana, ben, _]) = office(seed);
         let recipient = id_of(&world, ben);
