@@ -156,12 +156,13 @@ function forget(member) {
 }
 
 /**
- * Takes a list of pages, and keeps the fallbacks up to date until the next. A removed member must get no token, and only the
+ * Takes a list of pages, and keeps the fallbacks up to date. A removed member must get no token, and only the
  * status tells it from one that is out of reach.
  * @param {Listed[]} listed
  */
 async function notePages(listed) {
-  [pages, fallbacks] = [listed, []];
+  if (listed.length > 1) fallbacks = [];
+  pages = listed;
   for (const page of listed) known.set(page.url, page);
   while (guest && pages === listed && listed.length === 1 && known.size > 1) {
     const status = await act({ do: 'status' }).catch(() => null);

@@ -189,11 +189,12 @@ fn a_guest_moves_although_their_member_was_cut_off_before_it_died() {
     events.until("alice's page alone", |event| event["pages"].as_array().is_some_and(|pages| pages.len() == 1));
     alice.say("cut off");
     browser.shows("cut off");
-    // The page trusts bob again only once a status has shown that he was not removed.
+    // The page trusts bob again only once a status has shown that he was not removed. It asks for the status for other
+    // reasons too, and a request may fail, so this waits for an answer to that very question.
     browser.run(
         "const ask = fetch; window.fetch = async (path, options) => {
-           const answer = await ask(path, options);
-           window.hasStatus ||= options?.body?.includes('status');
+           const isForFallbacks = new Error().stack.includes('notePages'), answer = await ask(path, options);
+           if (isForFallbacks && (await answer.clone().json()).barred) window.hasStatus = true;
            return answer;
          }",
     );
@@ -202,6 +203,8 @@ fn a_guest_moves_although_their_member_was_cut_off_before_it_died() {
     browser.shows("@members");
     alice.kill();
     bob.resume();
+    let alive = Visitor::owner(bob).get(&format!("/alive/{}", bob.id()));
+    assert_eq!(alive.status, 200, "bob answers the page's probe");
     browser.until_anywhere(&format!("location.port === '{port}' && document.querySelector('#people li')"));
     browser.types("#text", "still here\n");
     browser.until(SENDS_HELD_LINE);
