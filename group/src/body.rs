@@ -70,6 +70,11 @@ impl Body {
         Self::line(body).is_some()
     }
 
+    /// Returns true if the encoded body is a program's own entry.
+    pub(crate) fn is_entry(body: &[u8]) -> bool {
+        body.starts_with(&[0, 0, 0, 1])
+    }
+
     /// Returns an encoded [`Line`], if the encoded body is one: the number of the variant comes first.
     pub(crate) fn line(body: &[u8]) -> Option<&[u8]> {
         history::readable(body).strip_prefix(&[0; 4])

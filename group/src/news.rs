@@ -6,7 +6,7 @@
 //! casts, which bypass the log, stay together in the same way if they came together.
 
 use std::ops::Range;
-use std::{slice, vec};
+use std::vec;
 
 use bytes::Bytes;
 use history::{Batch, Bodies, Index, MessageId};
@@ -29,7 +29,7 @@ enum Kind {
     Event(Option<Event>),
     Casts(PeerId, vec::IntoIter<Bytes>),
     Messages(Messages),
-    Entries(vec::IntoIter<Entry>),
+    Entries(Entries),
     /// The next confirmed message, its index, and the number of messages left.
     Confirmed(MessageId, Index, u64),
 }
@@ -59,18 +59,28 @@ impl News {
         Some(Self(Kind::Confirmed(lines.ids().next()?, index, lines.count())))
     }
 
-    /// Returns the news of several of a program's own entries.
-    pub(crate) fn of_entries(entries: Vec<Entry>) -> Self {
-        Self(Kind::Entries(entries.into_iter()))
+    /// Returns a batch of a program's own entries, which are confirmed from `index` on. Returns `None` if it has any
+    /// other record, or if its records do not name their author, as in earlier versions.
+    pub(crate) fn of_entries(index: Index, batch: &Batch) -> Option<Self> {
+        if !batch.bodies().all(Body::is_entry) {
+            return None;
+        }
+        let from = PeerId::new(batch.author()?.id());
+        let id = batch.ids().next()?;
+        Some(Self(Kind::Entries(Entries { id, index, left: batch.count(), from, bodies: batch.clone().into_bodies() })))
     }
 
-    /// Returns the program's own entries among the events that are left.
-    pub fn entries(&self) -> &[Entry] {
-        match &self.0 {
-            Kind::Event(Some(Event::Entry(entry))) => slice::from_ref(entry),
-            Kind::Entries(entries) => entries.as_slice(),
-            _ => &[],
-        }
+    /// Returns the ids and indexes of the program's own entries among the events that are left.
+    pub fn entries(&self) -> impl Iterator<Item = (MessageId, Index)> {
+        let run = match &self.0 {
+            Kind::Event(Some(Event::Entry(entry))) => Some((entry.id, entry.index, 1)),
+            Kind::Entries(entries) => Some((entries.id, entries.index, entries.left)),
+            _ => None,
+        };
+        run.into_iter().flat_map(|(id, index, count)| {
+            let ids = (id.number..id.number + count).map(move |number| MessageId { number, ..id });
+            ids.zip((index.number()..).filter_map(Index::new))
+        })
     }
 
     /// Copies casts out of the buffer in which they came, which may be much larger.
@@ -116,8 +126,9 @@ impl News {
         match &self.0 {
             Kind::Event(event) => event.iter().len(),
             Kind::Casts(_, casts) => casts.len(),
-            Kind::Entries(entries) => entries.len(),
-            Kind::Messages(Messages { left, .. }) | Kind::Confirmed(_, _, left) => *left as usize,
+            Kind::Messages(Messages { left, .. })
+            | Kind::Entries(Entries { left, .. })
+            | Kind::Confirmed(_, _, left) => *left as usize,
         }
     }
 
@@ -127,7 +138,7 @@ impl News {
             Kind::Event(event) => event.as_ref().map_or(0, Event::bytes),
             Kind::Casts(_, casts) => casts.as_slice().iter().map(Bytes::len).sum(),
             Kind::Messages(messages) => messages.bodies.bytes(),
-            Kind::Entries(entries) => entries.as_slice().iter().map(|entry| entry.bytes.len()).sum(),
+            Kind::Entries(entries) => entries.bodies.bytes(),
             Kind::Confirmed(..) => 0,
         }
     }
@@ -207,4 +218,33 @@ fn read(id: MessageId, body: &[u8], from: &mut Option<Name>) -> Option<(Name, St
     }
     warn!(%id, "an invalid line");
     None
+}
+
+/// A program's own entries in one batch, which are still encoded.
+#[derive(Clone, Debug)]
+struct Entries {
+    /// The id of the next entry, and its index.
+    id: MessageId,
+    index: Index,
+    left: u64,
+    from: PeerId,
+    bodies: Bodies,
+}
+
+impl Iterator for Entries {
+    type Item = Entry;
+
+    fn next(&mut self) -> Option<Entry> {
+        loop {
+            let Self { id, index, from, .. } = *self;
+            let body = self.bodies.read_next(|body| overlay::decode(body))?;
+            self.id.number += 1;
+            self.index = Index::new(index.number() + 1)?;
+            self.left -= 1;
+            // A peer may have sent an invalid entry, which takes up its index and has no event.
+            if let Ok(Body::Entry { kind, bytes }) = body {
+                return Some(Entry { index, id, from, kind, bytes });
+            }
+        }
+    }
 }

@@ -125,7 +125,7 @@ impl Outputs {
 
     /// Passes events on to the readers, and answers the callers whose entries they confirm.
     pub(super) fn tell_news(&mut self, news: News) {
-        self.replies.handle_entries(news.entries());
+        self.replies.handle_entries(&news);
         self.readers.push(news);
     }
 

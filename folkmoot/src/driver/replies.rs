@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use chat::Kept;
 use futures::channel::oneshot;
 use group::layer::RequestNumber;
-use group::{AppendError, Delivery, Entry, Member, SayError};
+use group::{AppendError, Delivery, Member, News, SayError};
 use history::{Fate, Index, MessageId};
 use member::Answer;
 
@@ -201,10 +201,13 @@ impl Replies {
     }
 
     /// Answers the callers whose entries are confirmed.
-    pub(super) fn handle_entries(&mut self, entries: &[Entry]) {
-        for entry in entries {
-            if let Some(reply) = self.entries.remove(&entry.id) {
-                let _ = reply.send(Ok(entry.index));
+    pub(super) fn handle_entries(&mut self, news: &News) {
+        if self.entries.is_empty() {
+            return;
+        }
+        for (id, index) in news.entries() {
+            if let Some(reply) = self.entries.remove(&id) {
+                let _ = reply.send(Ok(index));
             }
         }
     }

@@ -17,7 +17,7 @@ use history::MessageId;
 use overlay::PeerId;
 
 use super::output::Output;
-use crate::event::{Entry, Event, Member};
+use crate::event::{Event, Member};
 use crate::layer::{self, LayerInput};
 use crate::message::Message;
 use crate::news::News;
@@ -58,17 +58,6 @@ impl Outbox {
     pub(super) fn emit_all(&mut self, news: News) {
         if self.is_member {
             self.push(Output::News(news));
-        }
-    }
-
-    /// Adds the events for a program's own entries, which were confirmed together.
-    pub(super) fn emit_entries(&mut self, entries: Vec<Entry>) {
-        if entries.len() > 1 {
-            self.emit_all(News::of_entries(entries));
-        } else {
-            for entry in entries {
-                self.emit(Event::Entry(entry));
-            }
         }
     }
 

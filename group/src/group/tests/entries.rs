@@ -16,7 +16,7 @@ fn news_of_three_entries() -> Vec<News> {
     let mut all = Vec::new();
     while let Some(output) = group.poll_output() {
         if let Output::News(news) = output
-            && !news.entries().is_empty()
+            && news.entries().next().is_some()
         {
             all.push(news);
         }

@@ -156,12 +156,17 @@ impl Delivery {
             self.show_new(unseen, outbox);
         }
         // In the usual case, one output confirms the whole batch, and no record needs to be looked at by itself. That
-        // will not do if a record may have to be struck off `awaiting_index`, or is of a kind with other events.
-        let is_plain_chat = self.awaiting_index.is_empty() && lines.bodies().all(Body::is_line);
-        if !is_plain_chat {
-            self.confirm_one_by_one(decided.index, lines, Age::New, outbox);
-        } else if let Some(confirmations) = News::confirmed(decided.index, lines) {
-            outbox.emit_all(confirmations);
+        // will not do if a record may have to be struck off `awaiting_index`, or if the records are of several kinds.
+        let whole = if !self.awaiting_index.is_empty() {
+            None
+        } else if lines.bodies().all(Body::is_line) {
+            News::confirmed(decided.index, lines)
+        } else {
+            News::of_entries(decided.index, lines)
+        };
+        match whole {
+            Some(news) => outbox.emit_all(news),
+            None => self.confirm_one_by_one(decided.index, lines, Age::New, outbox),
         }
     }
 
@@ -215,26 +220,27 @@ impl Delivery {
 
     /// Reports each of the decided records from the index `first` on according to its kind.
     fn confirm_one_by_one(&mut self, first: Index, lines: &Batch, age: Age, outbox: &mut Outbox) {
-        // A program's entries in a row travel to the application as one output, as the messages of a batch do.
-        let mut entries = Vec::new();
         for (index, record) in indexed(first, lines) {
             let was_awaited = self.awaiting_index.remove(&record.id);
             outbox.annotate(record.id, &record.body);
             if !Body::is_line(&record.body) {
-                entries.extend(own_entry(index, &record));
+                if let Some(entry) = own_entry(index, &record) {
+                    outbox.emit(Event::Entry(entry));
+                }
             } else if was_awaited || age == Age::New {
                 // Any other earlier message was either shown together with its index, or is too old to be shown.
-                // The entries so far go first, so that the events stay in the order of their indexes.
-                outbox.emit_entries(std::mem::take(&mut entries));
                 outbox.emit(Event::Confirmed { id: record.id, index });
             }
         }
-        outbox.emit_entries(entries);
     }
 
     /// Shows the chat messages in a batch, except those that the application has seen as earlier ones.
     fn show_new(&self, lines: &Batch, outbox: &mut Outbox) {
         lines.ids().zip(lines.bodies()).for_each(|(id, body)| outbox.annotate(id, body));
+        // Any other record has an event only when it is confirmed, and the readers need not wake before that.
+        if !lines.bodies().any(Body::is_line) {
+            return;
+        }
         // Usually the whole batch is new, and becomes a single output.
         let are_all_new = !lines.ids().any(|id| self.recent.was_delivered(id));
         if are_all_new && let Some(messages) = News::messages(lines) {
