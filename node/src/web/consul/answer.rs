@@ -17,8 +17,10 @@ use http_body_util::{Either, Full, StreamBody};
 use hyper::body::Frame;
 use hyper::header::HeaderValue;
 use hyper::{Response, StatusCode, Uri};
+use serde::Serialize;
 use serde_json::{Value, json};
 use services::keyspace::{Found, Item, Session};
+use uuid::Uuid;
 
 use super::super::base64;
 use super::super::tally::Tally;
@@ -92,19 +94,30 @@ pub(super) fn session(session: &Session) -> Value {
     })
 }
 
-fn item(item: &Item) -> Value {
-    let mut fields = json!({
-        "Key": item.key,
-        "Value": (!item.value.is_empty()).then(|| base64::encode(&item.value)),
-        "Flags": item.flags,
-        "CreateIndex": item.create_index,
-        "ModifyIndex": item.modify_index(),
-        "LockIndex": item.lock_index,
-    });
-    if let Some(holder) = item.holder {
-        fields["Session"] = json!(holder.0);
+/// A key as Consul shows it. Most reads are answered with one, so it is written without building a [`Value`] first.
+#[derive(Serialize)]
+#[serde(rename_all = "PascalCase")]
+struct KeyFields {
+    create_index: u64,
+    flags: u64,
+    key: String,
+    lock_index: u64,
+    modify_index: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    session: Option<Uuid>,
+    value: Option<String>,
+}
+
+fn item(item: &Item) -> KeyFields {
+    KeyFields {
+        create_index: item.create_index,
+        flags: item.flags,
+        key: item.key.clone(),
+        lock_index: item.lock_index,
+        modify_index: item.modify_index(),
+        session: item.holder.map(|holder| holder.0),
+        value: (!item.value.is_empty()).then(|| base64::encode(&item.value)),
     }
-    fields
 }
 
 fn keys(mut items: Vec<Arc<Item>>, prefix: usize, separator: String) -> impl Iterator<Item = Value> {
@@ -116,8 +129,15 @@ fn keys(mut items: Vec<Arc<Item>>, prefix: usize, separator: String) -> impl Ite
     items.into_iter().map(move |item| json!(item.key[..end(&item.key)]))
 }
 
-fn list(elements: impl Iterator<Item = Value> + 'static, size: usize, unread: &Tally) -> Result<HttpResponse, Refusal> {
-    let elements = elements.enumerate().map(|(nth, element)| format!("{}{element}", if nth == 0 { "" } else { "," }));
+fn list(
+    elements: impl Iterator<Item = impl Serialize> + 'static,
+    size: usize,
+    unread: &Tally,
+) -> Result<HttpResponse, Refusal> {
+    let elements = elements.enumerate().map(|(nth, element)| {
+        let text = serde_json::to_string(&element).expect("all its keys are texts");
+        if nth == 0 { text } else { format!(",{text}") }
+    });
     let parts = once("[".to_owned()).chain(elements).chain(once("]".to_owned()));
     if size < STREAM_FROM {
         return Ok(whole(StatusCode::OK, JSON, parts.collect::<String>()));
