@@ -123,34 +123,39 @@ impl Driver {
     /// saved.
     pub(crate) async fn run(mut self, tasks: impl Future) {
         let _guard = self.outputs.abort_on_panic();
+        let mut due = self.member.poll_timeout();
+        let mut woken_by = None;
         let Exit { bye, failure } = loop {
-            let now = self.begin_turn();
+            let now = self.begin_turn(due);
+            if let Some(input) = woken_by.take() {
+                self.handle(input, now);
+            }
             let is_busy = self.take_batch(now);
             self.carry_out();
             self.drive_storage(now);
             if let Some(exit) = self.exit.take() {
                 break exit;
             }
+            // Only this task can change the member, so its deadline holds until the next turn.
+            due = self.member.poll_timeout();
             if is_busy {
                 // More input may be waiting, but other tasks share this thread, and must run during a flood too.
                 runtime::yield_now().await;
             } else {
-                let input = self.wait().await;
-                let now = self.begin_turn();
-                self.handle(input, now);
+                woken_by = Some(self.wait(due, now).await);
             }
         };
         self.finish(bye, failure, tasks).await;
     }
 
-    /// Does what is due before any input, and returns the time.
+    /// Does what is due before any input, and returns the time. `due` is the member's deadline.
     ///
     /// Timers come first because the process may have been paused, or its machine asleep. A leader must notice that
     /// before it handles anything, since another member may lead by then.
-    fn begin_turn(&mut self) -> Now {
+    fn begin_turn(&mut self, due: Option<Instant>) -> Now {
         let now = now();
         let Self { member, outputs, monitor, .. } = self;
-        if member.poll_timeout().is_some_and(|due| due <= now.instant) {
+        if due.is_some_and(|due| due <= now.instant) {
             // A link's adaptive timeout is how long it may be silent. It grows on a slow link, and the group's timeouts
             // follow.
             let adaptive_timeout =
@@ -207,14 +212,14 @@ impl Driver {
         }
     }
 
-    /// Waits for the first input, for the next deadline, or until a source that was closed may have opened.
-    async fn wait(&mut self) -> Input {
-        let now = now().instant;
+    /// Waits for the first input, for the next deadline, or until a source that was closed may have opened. `due` is
+    /// the member's deadline.
+    async fn wait(&mut self, due: Option<Instant>, Now { instant: now, .. }: Now) -> Input {
         let open = Open { mesh: self.is_open(Source::Mesh, now), messages: self.is_open(Source::Messages, now) };
         // The disk's deadline is on the timer's own clock. The others are on a clock that also counts the time for
         // which the machine slept, so `alarm` converts them.
         let disk_due = self.outputs.storage.as_ref().and_then(Storage::poll_timeout);
-        let deadlines = [self.member.poll_timeout(), self.outputs.readers.poll_timeout(), self.monitor.poll_timeout()];
+        let deadlines = [due, self.outputs.readers.poll_timeout(), self.monitor.poll_timeout()];
         let member_due = deadlines.into_iter().flatten().min().map(alarm);
         let due = member_due.into_iter().chain(disk_due).min();
         self.inputs.next(open, due, self.outputs.change()).await

@@ -53,16 +53,11 @@ impl Driver {
 
     /// Runs the member until it would wait again. Returns false if it had no reason to wake.
     pub(crate) fn wake(&mut self, inboxes: &mut Inboxes, now: Now) -> bool {
-        let first = inboxes.pop(self.index);
+        let mut first = inboxes.pop(self.index);
         if first.is_none() && self.due.is_none_or(|due| now.instant < due) {
             return false;
         }
-        self.catch_up(now);
-        if let Some(input) = first {
-            self.handle(input, now);
-        }
-        while self.turn(inboxes, now) {}
-        self.due = self.member.poll_timeout();
+        while self.turn(first.take(), inboxes, now) {}
         true
     }
 
@@ -78,9 +73,12 @@ impl Driver {
         self.tally
     }
 
-    /// Returns true if there was any input.
-    fn turn(&mut self, inboxes: &mut Inboxes, now: Now) -> bool {
+    /// Returns true if there was any input besides the one that has woken the driver.
+    fn turn(&mut self, woken_by: Option<Input>, inboxes: &mut Inboxes, now: Now) -> bool {
         self.catch_up(now);
+        if let Some(input) = woken_by {
+            self.handle(input, now);
+        }
         let mut is_busy = false;
         while let Some(input) = inboxes.pop(self.index) {
             let is_from_network = matches!(input, Input::Reachable(_) | Input::Frames(..));
@@ -96,11 +94,12 @@ impl Driver {
         if self.member.handle_disk(sample, now) {
             self.carry_out(inboxes, now);
         }
+        self.due = self.member.poll_timeout();
         is_busy
     }
 
     fn catch_up(&mut self, now: Now) {
-        if self.member.poll_timeout().is_some_and(|due| due <= now.instant) {
+        if self.due.is_some_and(|due| due <= now.instant) {
             self.member.group_mut().handle_adaptive_timeout(&self.adaptive_timeout, now);
             self.member.handle_timeout(now);
         }
