@@ -13,6 +13,7 @@
 //! | module | what it does |
 //! | --- | --- |
 //! | `engine` | holds the parts, dispatches messages from peers, and routes events between the parts |
+//! | `tracked` | knows what the engine has done since it last changed, so that no poll repeats it |
 //! | `context`, `outbox` | what every part is lent: the time, the history and the queue of outputs |
 //! | `timeline` | drives the history, and turns it into messages and confirmations for the application |
 //! | `members`, `peers` | know the roster, who is reachable and under which name, and run the election |
@@ -75,6 +76,7 @@ mod takeover;
 #[cfg(test)]
 mod tests;
 mod timeline;
+mod tracked;
 mod upgrade;
 mod users;
 mod voter_view;
@@ -101,6 +103,7 @@ pub use self::requests::Done;
 pub use self::retention::Memory;
 pub use self::settings::{Restored, Settings};
 pub use self::timeline::{Direction, HistoryQuery, Hole, Searchable, Selection};
+use self::tracked::Tracked;
 use crate::body::{Body, Line};
 use crate::condition::Condition;
 use crate::draft::Draft;
@@ -114,14 +117,14 @@ use crate::name::Name;
 /// The state machine of one member: its inputs, its outputs, and the commands of the application.
 #[derive(Clone, Debug)]
 pub struct Group {
-    engine: Engine,
+    engine: Tracked,
 }
 
 impl Group {
     /// Creates the state machine of a peer that wants to be a member. Without an address to join through, it founds a
     /// group.
     pub fn new(settings: Settings, now: Now) -> Self {
-        Self { engine: Engine::new(settings, None, now) }
+        Self { engine: Tracked::new(Engine::new(settings, None, now)) }
     }
 
     /// Sets the current time, and returns the engine.
@@ -152,7 +155,7 @@ impl Group {
 
     /// Handles frames from a reachable peer.
     pub fn handle_frames(&mut self, from: PeerId, frames: Vec<Bytes>, now: Now) {
-        self.at(now).handle_frames(from, frames);
+        self.step(now, |engine| engine.handle_frames(from, frames));
     }
 
     /// Notes that a peer is reachable. `direct` is true if the two have a link of their own.
@@ -324,7 +327,8 @@ impl Group {
         // Members remember how many commits each other's disks have synced, and so notice one that was replaced by an
         // old copy.
         if let Some(record) = recovered.witness {
-            self.engine.gate.witness.start(record, recovered.commits, recovered.lineage, &mut self.engine.cx);
+            let Engine { gate, cx, .. } = &mut *self.engine;
+            gate.witness.start(record, recovered.commits, recovered.lineage, cx);
         }
         self.step(now, |engine| engine.layers.recovery.start(recovered.former_id, now.instant));
     }
@@ -336,13 +340,13 @@ impl Group {
 
     /// Returns the next input for the [layers](crate::layer) above the group.
     pub fn poll_layer_input(&mut self) -> Option<LayerInput> {
-        self.engine.cx.outbox.pop_layer_input()
+        self.engine.take(|engine| engine.cx.outbox.pop_layer_input())
     }
 
     /// Returns a read of the messages that were confirmed in a history that lost a merge, and that the disk has saved
     /// so that they can be offered again. Poll it after the last output, and serve it after all writes so far.
     pub fn poll_displaced(&mut self) -> Option<DisplacedRead> {
-        self.engine.layers.recovery.poll_read()
+        self.engine.take(|engine| engine.layers.recovery.poll_read())
     }
 
     /// Takes the result of a read from [`poll_displaced`](Self::poll_displaced): see [`history::Salvage::handle_read`].
@@ -359,12 +363,13 @@ impl Group {
 
     /// Takes the outcome of an [`Output::Direct`]. `taken` is true if that client's queue has the message.
     pub fn handle_handed(&mut self, sender: PeerId, id: MessageId, taken: bool) {
-        self.engine.direct.handle_handed(sender, id, taken, &self.engine.members, &mut self.engine.cx);
+        let Engine { direct, members, cx, .. } = &mut *self.engine;
+        direct.handle_handed(sender, id, taken, members, cx);
     }
 
     /// Does the work that is due. An early call changes nothing.
     pub fn handle_timeout(&mut self, now: Now) {
-        self.at(now).handle_timeout();
+        self.step(now, Engine::handle_timeout);
     }
 
     /// Returns the next moment at which work is due.

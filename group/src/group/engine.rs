@@ -17,6 +17,8 @@
 //! - [`Engine::advance`] also updates the ballot and the lease.
 //! - [`Engine::settle`] also lets each part review its state, and moves a join or a departure on.
 //!
+//! When the driver then polls for outputs, [`Engine::flush`] adds those that wait in order to be batched.
+//!
 //! The submodules hold the rest of the engine. [`receive`] dispatches messages from peers, [`to_leader`] carries
 //! requests to the leader and serves them there, and [`visibility`] decides which peers the parts see. [`saved_state`]
 //! tracks the application's own state, and [`removals`] holds back the removals that need a quorum. [`rising`] takes a
@@ -56,8 +58,8 @@ use super::timeline::{Timeline, TimelineEvent};
 use super::users::Users;
 use super::voting::Voting;
 use crate::envelope::OBSERVER;
+use crate::service::Service;
 use crate::service::auto_upgrade::AutoUpgrade;
-use crate::service::{Level, Service};
 
 /// The parts of one member, the lowest first.
 #[derive(Clone, Debug)]
@@ -95,6 +97,17 @@ pub(super) struct Engine {
     /// How far the application's saved state reaches.
     pub(super) saved: SavedState,
     rhythm: Rhythm,
+}
+
+/// How much of the work that follows from the engine's last change is done.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Progress {
+    /// Any of it may be left.
+    Changed,
+    /// The ballot and the lease are up to date, so another [`Engine::advance`] would do nothing.
+    Advanced,
+    /// All outputs are in the queue too, so another [`Engine::flush`] would do nothing.
+    Flushed,
 }
 
 impl Engine {
@@ -154,7 +167,7 @@ impl Engine {
         engine
     }
 
-    /// Lets every part do the work that is due.
+    /// Lets every part do the work that is due. The engine must [settle](Self::settle) afterwards.
     pub(super) fn handle_timeout(&mut self) {
         let now = self.cx.now.instant;
         // A timer that is this late shows that the process was stopped or starved. The parts must hear of that first,
@@ -189,7 +202,6 @@ impl Engine {
         self.membership.compare(&mut self.members, &mut self.cx);
         // This needs no timer of its own, because the comparison is due every second.
         self.rise_if_due();
-        self.settle();
     }
 
     /// Notes a heartbeat, and moves the periodic comparisons of messages and rosters so that they share its wake-up.
@@ -213,33 +225,46 @@ impl Engine {
             .earliest(self.gate.poll_timeout())
     }
 
-    /// Returns the next output. Chat messages, roster edits and the log's I/O wait until the queue is empty, so that
-    /// they are batched.
-    pub(super) fn poll_output(&mut self) -> Option<Output> {
-        if self.cx.outbox.is_empty() {
-            self.drain();
-            self.membership.publish(&mut self.members, &mut self.cx);
-            self.members.report_barred(&mut self.cx.outbox);
+    /// Queues the outputs that wait in order to be batched: chat messages, roster edits and the log's I/O. The queue
+    /// must be empty. Leaves out what `progress` says is done, and returns how far the engine is afterwards.
+    pub(super) fn flush(&mut self, mut progress: Progress) -> Progress {
+        let had_events = self.drain();
+        let had_edits = self.membership.publish(&mut self.members, &mut self.cx);
+        self.members.report_barred(&mut self.cx.outbox);
+        if !self.cx.outbox.is_empty() {
+            return Progress::Changed;
         }
-        if self.cx.outbox.is_empty() {
-            let mut has_more = true;
-            while has_more {
-                has_more = self.cx.flush_log();
-                // The log's events may cause more writes, such as a leader's notes or a snapshot.
-                self.advance();
-            }
+        if had_events || had_edits {
+            progress = Progress::Changed;
+        }
+        // The engine is at rest only if all of this finds nothing to do, because an advance may edit the roster again.
+        let mut is_at_rest = progress != Progress::Changed;
+        while self.cx.flush_log() {
+            is_at_rest = false;
+            // The log's events may cause more writes, such as a leader's notes or a snapshot.
+            progress = self.advance();
+        }
+        if progress == Progress::Changed {
+            progress = self.advance();
+        }
+        if self.membership.is_leaving() {
             self.advance_departure(Vote::MayBeNeeded);
+            return Progress::Changed;
         }
-        let output = self.cx.outbox.pop();
-        // A member is bound to a level, and refuses peers that do not understand it, as soon as it stores an entry of
-        // that level, even an unconfirmed one. The entry may yet be confirmed, and a peer that does not understand it
-        // would compute other results (decision 24).
-        if let Some(Output::Write(write)) = &output {
-            for op in &write.ops {
-                self.gate.upgrade.bind(Level::needed_for(op));
-            }
-        }
-        output
+        if is_at_rest { Progress::Flushed } else { progress }
+    }
+
+    /// Runs all steps of [`flush`](Self::flush), and returns true if one of them does anything. The queue must be empty.
+    pub(super) fn has_skipped_work(&mut self) -> bool {
+        let state = |engine: &Self| {
+            let log = engine.cx.timeline.history().log();
+            (engine.poll_timeout(), engine.layers.leasing.clone(), log.promised(), log.accepted_len())
+        };
+        let before = state(self);
+        let progress = self.flush(Progress::Changed);
+        let has_events = self.drain();
+        let has_output = self.cx.flush_log() || !self.cx.outbox.is_empty();
+        progress == Progress::Changed || has_events || has_output || state(self) != before
     }
 
     // Leaving.
@@ -297,11 +322,11 @@ impl Engine {
     // Event routing.
 
     /// Propagates the effects of an input to all parts. The order of the steps decides the order of the outputs.
-    pub(super) fn settle(&mut self) {
+    pub(super) fn settle(&mut self) -> Progress {
         // A member whose own roster lists it as removed does nothing more.
         if self.membership.is_member() && self.members.is_unwanted() {
             self.membership.end(Output::Expelled, &mut self.members, &mut self.cx);
-            return;
+            return Progress::Changed;
         }
         self.advance_join();
         self.drain();
@@ -313,24 +338,27 @@ impl Engine {
         self.voting.review(&self.members, &mut self.cx);
         self.voting.put_notes(&self.members, &mut self.cx);
         // The reviews may have changed the log, and so queued further events.
-        self.advance();
+        let progress = self.advance();
 
-        self.send_to_leader();
+        // A leader serves its own requests at once, which may change anything.
+        let has_sent = self.send_to_leader();
         self.cx.timeline.name_missing(self.members.peers(), &mut self.cx.outbox);
+        let is_leaving = self.membership.is_leaving();
         self.advance_departure(Vote::MayBeNeeded);
+        if has_sent || is_leaving { Progress::Changed } else { progress }
     }
 
     /// Routes the queued events, and then updates the ballot and the lease.
-    fn advance(&mut self) {
+    fn advance(&mut self) -> Progress {
         self.drain();
         let intent = if self.membership.is_leaving() { Intent::Leave } else { Intent::Stay };
-        self.update_leadership(intent);
+        self.update_leadership(intent)
     }
 
     /// Updates the ballot and the lease from the log, and completes a handover that is ready.
     ///
     /// Call [`drain`](Self::drain) first, or the fold would lack the entries that the log has just confirmed.
-    fn update_leadership(&mut self, intent: Intent) {
+    fn update_leadership(&mut self, intent: Intent) -> Progress {
         // Whoever leads carries on a change of the level or of the number of voters, so that both outlast their leader.
         // One that is leaving lets its successor change the voters.
         let level = self.voting.fold().level();
@@ -343,12 +371,18 @@ impl Engine {
 
         self.layers.leasing.handle_level(level);
         self.layers.handover.handle_requests(self.replies.is_any_running());
+        let had_reads = !self.layers.barriers.is_idle();
         let ready = self.layers.update_leadership(self.voting.lease(), intent, &self.members, &mut self.cx);
+        // Three things follow the review of the lease, and call for another: giving up the ballot, a renewal for a read,
+        // and a handover.
+        let has_resigned = self.layers.leasing.ballot() != self.cx.timeline.history().log().established();
+        let is_final = !has_resigned && !had_reads && ready.is_none();
         if let Some(cause) = ready {
             cause.hand_over(&mut self.membership, &mut self.members, &mut self.cx);
             self.drain();
         }
         self.layers.update_willingness(&mut self.members, self.cx.now.instant);
+        if is_final { Progress::Advanced } else { Progress::Changed }
     }
 
     /// Takes the next step of the join protocol. Returns true if this peer founds a group.
@@ -369,10 +403,12 @@ impl Engine {
         has_founded
     }
 
-    /// Routes the events of the lower parts, and sends election messages and pending chat messages.
-    pub(super) fn drain(&mut self) {
-        self.drain_members();
+    /// Routes the events of the lower parts, and sends election messages and pending chat messages. Returns true if
+    /// there was any event.
+    pub(super) fn drain(&mut self) -> bool {
+        let mut had_events = self.drain_members();
         while self.membership.follow_election(&mut self.members, &mut self.cx) {
+            had_events = true;
             // A new leader knows nothing of what its predecessor was asked.
             self.requests.ask_again();
             self.users.ask_again(self.cx.now.instant);
@@ -381,13 +417,17 @@ impl Engine {
         self.members.send_election(&mut self.cx.outbox);
         self.cx.timeline.send_lines(self.members.partners(), &mut self.cx.outbox);
         while let Some(event) = self.cx.poll_timeline(self.members.peers()) {
+            had_events = true;
             self.handle_timeline(event);
         }
+        had_events
     }
 
-    /// Routes the events of the peer view.
-    fn drain_members(&mut self) {
+    /// Routes the events of the peer view, and returns true if there was any.
+    fn drain_members(&mut self) -> bool {
+        let mut had_events = false;
         while let Some(event) = self.members.poll_event() {
+            had_events = true;
             match event {
                 MembersEvent::Changed => {
                     self.users.handle_roster(&self.members, &mut self.cx);
@@ -410,6 +450,7 @@ impl Engine {
                 MembersEvent::Unwanted => self.membership.give_way(&mut self.members, &mut self.cx),
             }
         }
+        had_events
     }
 
     /// Routes an event of the history.

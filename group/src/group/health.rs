@@ -47,7 +47,11 @@ impl Group {
 
     /// Returns true if the driver should sync its disk, only to see how long that takes.
     pub fn poll_disk_probe(&mut self) -> bool {
-        std::mem::take(&mut self.engine.layers.checkup.wants_disk_probe)
+        let is_wanted = self.engine.layers.checkup.wants_disk_probe;
+        if is_wanted {
+            self.engine.layers.checkup.wants_disk_probe = false;
+        }
+        is_wanted
     }
 
     /// Notes that the application's state machine has stopped for good. The member still votes, because its log is
@@ -63,7 +67,9 @@ impl Group {
 
     /// Notes whether the state machine is stuck in one task. The next review of this member's fitness takes that up.
     pub fn set_machine_blocked(&mut self, is_blocked: bool) {
-        self.engine.layers.checkup.is_machine_blocked = is_blocked;
+        if self.is_machine_blocked() != is_blocked {
+            self.engine.layers.checkup.is_machine_blocked = is_blocked;
+        }
     }
 
     /// Returns true while the state machine is stuck in one task.

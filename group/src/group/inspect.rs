@@ -268,7 +268,7 @@ impl Group {
     /// Returns this leader's ballot, which is the fencing token for its actions. It is `None` if this peer does not
     /// lead, or has no quorum.
     pub fn fence(&self) -> Option<Ballot<PeerId>> {
-        let Engine { cx, members, .. } = &self.engine;
+        let Engine { cx, members, .. } = &*self.engine;
         if !self.leader()?.me {
             return None;
         }
@@ -416,7 +416,7 @@ impl Group {
 
     /// Returns the sizes of what this member keeps in memory.
     pub fn sizes(&self) -> Sizes {
-        let Engine { cx, requests, replies, direct, voting, .. } = &self.engine;
+        let Engine { cx, requests, replies, direct, voting, .. } = &*self.engine;
         let pool = self.history().pool();
         let log = self.history().log();
         Sizes {

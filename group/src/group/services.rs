@@ -29,6 +29,7 @@ use history::MessageId;
 use overlay::{Address, PeerId};
 
 use super::engine::Engine;
+use super::tracked::Tracked;
 use super::{Group, Now, Settings, membership};
 use crate::error::BacklogFull;
 use crate::service::{DriverAction, InitialConfig, Listing, Obstacle, Service, Tags};
@@ -38,7 +39,7 @@ impl Group {
     /// [`poll_driver_action`](Self::poll_driver_action), and call [`handle_listed`](Self::handle_listed) until it is a
     /// member.
     pub fn with_service(settings: Settings, service: Service, now: Now) -> Self {
-        Self { engine: Engine::new(settings, Some(service), now) }
+        Self { engine: Tracked::new(Engine::new(settings, Some(service), now)) }
     }
 
     /// Takes the addresses to join through, each with the peer to which it has led, which may be this one. A host name
@@ -55,16 +56,17 @@ impl Group {
 
     /// Returns the next action for the driver. Poll it after the last output.
     pub fn poll_driver_action(&mut self) -> Option<DriverAction> {
-        let Engine { gate, layers, .. } = &mut self.engine;
-        if let Some(action) = gate.poll_driver_action() {
-            return Some(action);
-        }
-        if let Some(observers) = layers.observers.poll_change() {
-            return Some(DriverAction::StoreObservers(observers));
-        }
-        // A quarantine stops the use of a damaged disk. It is wanted once the others have a quorum without it.
-        let wants_quarantine = std::mem::take(&mut layers.checkup.integrity.wants_quarantine);
-        wants_quarantine.then_some(DriverAction::Quarantine)
+        self.engine.take(|Engine { gate, layers, .. }| {
+            if let Some(action) = gate.poll_driver_action() {
+                return Some(action);
+            }
+            if let Some(observers) = layers.observers.poll_change() {
+                return Some(DriverAction::StoreObservers(observers));
+            }
+            // A quarantine stops the use of a damaged disk. It is wanted once the others have a quorum without it.
+            let wants_quarantine = std::mem::take(&mut layers.checkup.integrity.wants_quarantine);
+            wants_quarantine.then_some(DriverAction::Quarantine)
+        })
     }
 
     /// Notes that the initial configuration of [`DriverAction::Store`], or the origin of [`DriverAction::StoreOrigin`],
@@ -94,7 +96,7 @@ impl Group {
     /// Returns what keeps this peer from becoming a member, if it has to do with fixed voters or
     /// [`Service::joins_only`], which forbids it to found a group.
     pub fn obstacle(&self) -> Option<Obstacle> {
-        let Engine { gate, membership, .. } = &self.engine;
+        let Engine { gate, membership, .. } = &*self.engine;
         if self.is_member() {
             return None;
         }

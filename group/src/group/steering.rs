@@ -28,16 +28,19 @@ impl Group {
     /// Says how far this member wants the lead, and whether it may hold the lease while it leads. A leader without the
     /// lease still confirms entries. Returns true if either has changed.
     pub fn steer(&mut self, willingness: Willingness, may_work: bool, now: Now) -> bool {
-        let layers = &mut self.engine.layers;
-        let withholds_lease = !may_work;
-        let is_news = layers.willingness != willingness || layers.withholds_lease != withholds_lease;
+        let is_news = !self.is_steered(willingness, may_work);
         if is_news {
-            layers.willingness = willingness;
-            layers.withholds_lease = withholds_lease;
-            // A step without an input lets the election and the lease act on the change.
-            self.step(now, |_| {});
+            self.step(now, |engine| {
+                engine.layers.willingness = willingness;
+                engine.layers.withholds_lease = !may_work;
+            });
         }
         is_news
+    }
+
+    /// Returns true if [`steer`](Self::steer) with these arguments would change nothing.
+    pub fn is_steered(&self, willingness: Willingness, may_work: bool) -> bool {
+        self.engine.layers.willingness == willingness && self.engine.layers.withholds_lease != may_work
     }
 
     /// Begins to hand the lead over, if this member has it. Unlike after [`step_down`](Self::step_down), it may take
@@ -56,7 +59,15 @@ impl Group {
     /// If this member has just been handed the lead, asks `why` for its predecessor's trouble, as a clause such as "its
     /// host check fails". That becomes part of the [record of leaders](Self::leaders), so call this after every input.
     pub fn explain_handover(&mut self, why: impl FnOnce(PeerId) -> Option<String>) {
-        self.engine.members.explain_handover(why);
+        if self.has_unexplained_handover() {
+            self.engine.members.explain_handover(why);
+        }
+    }
+
+    /// Returns true if this member has got the lead by a handover, and was not yet given the chance to
+    /// [explain](Self::explain_handover) it.
+    pub fn has_unexplained_handover(&self) -> bool {
+        self.engine.members.has_unexplained_handover()
     }
 
     /// Lets a handover wait, for the [adaptive timeout](Self::adaptive_timeout) at most, until the caller has logged
@@ -137,7 +148,7 @@ impl Group {
 
     /// Returns true if this member lacks entries that its leader has confirmed, or the state that they lead to.
     pub fn is_behind(&self, now: Instant) -> bool {
-        let Engine { members, layers, saved, .. } = &self.engine;
+        let Engine { members, layers, saved, .. } = &*self.engine;
         let follows = members.election().leader().is_some() && !self.believes_to_lead();
         // The lag is measured against a leader, so it counts only for a follower. A member that is *restoring* fetches
         // the state from a peer, because its disk lacks entries that it needs.
@@ -170,7 +181,7 @@ impl Group {
 
         // Fixed voters do not shrink when a host stops. The quorum will then depend on this member, which must
         // therefore be staying and up to date.
-        let Engine { layers, saved, .. } = &self.engine;
+        let Engine { layers, saved, .. } = &*self.engine;
         require(!self.is_leaving() && !layers.handover.is_leaving(), Unready::Leaving)?;
         // A log without a configuration has not even learnt who the voters are. An *overwhelmed* disk is given more to
         // write than it can take.

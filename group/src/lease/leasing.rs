@@ -381,6 +381,11 @@ impl Leasing {
         self.term.as_ref().is_some_and(|term| term.rounds.last == 0)
     }
 
+    /// Returns the ballot under which this member led the log at the last review, if it did.
+    pub(crate) fn ballot(&self) -> Option<Ballot<PeerId>> {
+        self.term.as_ref().map(|term| term.ballot)
+    }
+
     /// Returns true if the next round is due. It usually goes out earlier, with the election's heartbeat.
     pub(crate) fn is_due(&self, now: Instant) -> bool {
         self.renews_at().is_some_and(|at| at <= now)
@@ -455,7 +460,7 @@ impl Leasing {
 
     /// Begins a term when this member is established under another ballot, and ends it when the member stops leading.
     fn follow_ballot(&mut self, log: &impl Ledger, now: Instant) {
-        if self.term.as_ref().map(|term| term.ballot) == log.established() {
+        if self.ballot() == log.established() {
             return;
         }
         self.term = log.established().map(|ballot| Term {

@@ -29,7 +29,8 @@ use crate::news::News;
 use crate::register::Decision;
 
 impl Engine {
-    /// Handles frames that have arrived together from one peer, in their order.
+    /// Handles frames that have arrived together from one peer, in their order. The engine must
+    /// [settle](Self::settle) afterwards.
     pub(crate) fn handle_frames(&mut self, from: PeerId, frames: Vec<Bytes>) {
         // Casts in a row go to the application as one batch, which is cheaper in a flood than an event for each.
         let mut casts = Vec::new();
@@ -58,7 +59,6 @@ impl Engine {
             }
         }
         self.deliver_casts(from, &mut casts);
-        self.settle();
     }
 
     /// Handles what peers tell each other before they know that they have the same fixed voters. The sender may be

@@ -17,12 +17,15 @@ use crate::message::{Claim, Message, Request, Response, Unserved};
 
 impl Engine {
     /// Sends the leader the claims that are due, and the requests that it has not received yet.
-    pub(crate) fn send_to_leader(&mut self) {
+    ///
+    /// Returns true if there was anything to send.
+    pub(crate) fn send_to_leader(&mut self) -> bool {
         // A leader ignores the claims and requests of a peer that is not a member.
         let leader = if self.membership.is_member() { self.members.election().leader() } else { None };
         // The claims are polled even without a leader, because that is also how they time out.
         let claims = self.users.poll_claims(leader, &mut self.members, &mut self.cx);
-        let Some(leader) = leader else { return };
+        let Some(leader) = leader else { return false };
+        let mut has_sent = !claims.is_empty();
         if !claims.is_empty() {
             if leader == self.members.me().id {
                 self.apply_claims(leader, claims);
@@ -31,12 +34,14 @@ impl Engine {
             }
         }
         for (id, request) in self.requests.for_leader(leader, self.cx.now.instant) {
+            has_sent = true;
             if leader == self.members.me().id {
                 self.serve(leader, id, &request);
             } else {
                 self.cx.outbox.send(leader, Message::Request(id, request));
             }
         }
+        has_sent
     }
 
     /// Applies the claims of the member `home` about its users to the roster, if this peer leads.

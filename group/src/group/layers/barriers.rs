@@ -122,7 +122,7 @@ impl Barriers {
 
     /// Sends the requests and answers that are due. Returns true if this leader should begin another round at once.
     pub(super) fn review(&mut self, leasing: &Leasing, members: &Members, cx: &mut Context) -> bool {
-        if self.latest_read.is_none() && self.received.is_empty() {
+        if self.is_idle() {
             return false;
         }
         self.send_answers(leasing, members, cx);
@@ -143,6 +143,11 @@ impl Barriers {
         // While a round is under way, requests gather for the next one, so that many reads need few rounds.
         let needs_round = |request: &Received| request.answer.is_some_and(|answer| rounds.last < answer.round);
         rounds.last == rounds.granted && self.received.values().any(needs_round)
+    }
+
+    /// Returns true if no read waits, here or at a member that has asked this one.
+    pub(crate) fn is_idle(&self) -> bool {
+        self.latest_read.is_none() && self.received.is_empty()
     }
 
     /// Records the answer to one of this member's requests.

@@ -188,6 +188,9 @@ impl Recovery {
         let now = cx.now.instant;
         let history = cx.timeline.history();
         salvage.review(history.log(), now);
+        if salvage.finished().is_some() {
+            return;
+        }
         if history.is_behind() {
             // This member's log cannot show yet which messages the leader has. And it would have to fetch back all
             // that the leader takes, which would leave it further behind.

@@ -522,6 +522,11 @@ impl Members {
         }
     }
 
+    /// Returns true if [`explain_handover`](Self::explain_handover) would ask for a reason.
+    pub(super) fn has_unexplained_handover(&self) -> bool {
+        self.yielder.is_some()
+    }
+
     pub(super) fn announce_no_leader(&mut self, outbox: &mut Outbox) {
         self.change_leader(None, outbox);
     }

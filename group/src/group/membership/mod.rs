@@ -212,11 +212,14 @@ impl Membership {
     }
 
     /// Sends the pending edits, rosters and welcomes, and then whatever it takes to get everybody cleared after a ban.
-    pub(super) fn publish(&mut self, members: &mut Members, cx: &mut Context) {
+    /// Returns true if the roster had edits, which change this member even if there is nobody to send them to.
+    pub(super) fn publish(&mut self, members: &mut Members, cx: &mut Context) -> bool {
+        let had_edits = members.has_edits();
         self.exchange.publish(members, cx);
         if self.is_member() {
             self.exchange.spread_bans(members, cx);
         }
+        had_edits
     }
 
     /// Returns true if a peer may be sent content: it is not removed, and has shown that it knows who is. Otherwise it

@@ -72,8 +72,11 @@ impl Group {
     /// changed. Poll it before each output, so that no disk gets anything of level 4 while version 0.1.6 could still
     /// open it.
     pub fn poll_upgrade_record(&mut self) -> Option<UpgradeRecord> {
-        let Engine { gate, auto_upgrade, .. } = &mut self.engine;
-        if gate.is_unfixed() { auto_upgrade.poll_record(gate.upgrade.own().bound) } else { None }
+        self.engine.take(
+            |Engine { gate, auto_upgrade, .. }| {
+                if gate.is_unfixed() { auto_upgrade.poll_record(gate.upgrade.own().bound) } else { None }
+            },
+        )
     }
 
     /// Returns true if this member has bound itself to a higher level than that of the confirmed log.

@@ -77,7 +77,8 @@ impl Group {
     pub fn expire(&mut self, index: u64, now: Now) -> bool {
         // The log may have confirmed the beginning of the keyspace since `saved` was last told, and its entries must
         // stay.
-        self.engine.saved.handle_origin(self.keyspace_origin());
+        let origin = self.keyspace_origin();
+        self.engine.saved.handle_origin(origin);
         if self.initial_config().is_none() || self.engine.saved.needs(index) {
             return false;
         }

@@ -24,7 +24,7 @@ impl Group {
         // Only growth from one voter depends on seeds. Any member may request it, so all of them are told.
         if self.history().log().fixed_voters() == Some(1) {
             self.step(now, |engine| engine.gate.resize.has_seed = has_seed);
-            let Engine { gate, members, cx, .. } = &mut self.engine;
+            let Engine { gate, members, cx, .. } = &mut *self.engine;
             gate.send_counts(members.peers().reachable().collect(), &mut cx.outbox);
         }
     }
@@ -108,7 +108,7 @@ impl Group {
     /// Returns a founder or voter in reach that is not known to have another member to join through. A peer that has
     /// not announced its counts yet is among those.
     fn seedless_founder(&self) -> Option<Name> {
-        let Engine { gate, members, .. } = &self.engine;
+        let Engine { gate, members, .. } = &*self.engine;
         let lacks_seed = |peer: &PeerId| {
             if *peer == self.me().id {
                 return !gate.resize.has_seed;

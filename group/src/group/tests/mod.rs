@@ -13,6 +13,7 @@ mod levels;
 mod names;
 mod races;
 mod removing;
+mod skipping;
 mod stopping;
 mod strangers;
 mod together;
