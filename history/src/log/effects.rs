@@ -7,7 +7,7 @@
 //! Acknowledgements are cumulative. If entries 10 to 12 reach the disk together, the leader therefore gets only one,
 //! for 12.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 use super::durable::Disk;
 use super::entry::Peer;
@@ -20,7 +20,8 @@ use crate::{Ballot, HistoryId};
 pub(crate) struct Effects<P> {
     /// The changes for the disk, and the output that waits for them.
     pub(crate) disk: Disk<P, AfterSync<P>>,
-    reviews: BTreeSet<Review>,
+    /// For each kind of [`Review`], true if it is due.
+    reviews: [bool; 3],
     /// The acknowledgement to send next: a greater length replaces a lesser one.
     ack: Option<(P, Ballot<P>, u64)>,
     reads: VecDeque<Read<P>>,
@@ -56,14 +57,16 @@ pub(crate) enum AfterSync<P> {
 
 impl<P: Peer> Effects<P> {
     pub(crate) fn new() -> Self {
-        Self {
+        let mut effects = Self {
             disk: Disk::new(),
-            reviews: BTreeSet::from([Review::Voters, Review::Quorum]),
+            reviews: Default::default(),
             ack: None,
             reads: VecDeque::new(),
             transmits: VecDeque::new(),
             events: VecDeque::new(),
-        }
+        };
+        effects.review(Review::Voters);
+        effects
     }
 
     pub(crate) fn send(&mut self, to: P, message: LogMessage<P>) {
@@ -105,15 +108,15 @@ impl<P: Peer> Effects<P> {
 
     /// Marks something for review. Other voters are also another quorum.
     pub(crate) fn review(&mut self, what: Review) {
-        self.reviews.insert(what);
+        self.reviews[what as usize] = true;
         if what == Review::Voters {
-            self.reviews.insert(Review::Quorum);
+            self.reviews[Review::Quorum as usize] = true;
         }
     }
 
     /// Returns true if something is marked for review, and removes the mark.
     pub(crate) fn take_review(&mut self, what: Review) -> bool {
-        self.reviews.remove(&what)
+        std::mem::take(&mut self.reviews[what as usize])
     }
 
     /// Returns true if no message waits but perhaps an acknowledgement.

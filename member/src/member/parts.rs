@@ -146,6 +146,10 @@ impl Part for ChatLayer {
 
 /// The member judges whether it is fit for the group's job, announces that, and steers the lead.
 impl Part for Work {
+    fn is_idle(member: &Member) -> bool {
+        member.work.is_idle(&member.guards, &member.group)
+    }
+
     fn poll(member: &mut Member, now: Now) -> bool {
         member.work.poll(&member.guards, &mut member.group, &mut member.outbox, now)
     }

@@ -173,6 +173,17 @@ impl Work {
         }
     }
 
+    /// Returns true if a poll would change nothing. That is so in a plain chat, where nobody has ever had work, for as
+    /// long as this member stays fit and neither gains nor loses the lead.
+    pub fn is_idle(&self, guards: &Guards, group: &Group) -> bool {
+        let is_plain_chat = group.initial_config().is_none() && !guards.is_requested() && self.peers.are_unheard();
+        is_plain_chat
+            && self.wake_at.is_none()
+            && self.own.is_idle(group)
+            && !group.has_unexplained_handover()
+            && Self::is_steered_as_fit(group)
+    }
+
     /// Judges this member, steers the lead, and tells the others. Returns true if that has changed anything.
     ///
     /// It returns as soon as the steering has acted, because the candidacy may then be out of date. The caller polls

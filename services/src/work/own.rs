@@ -357,6 +357,11 @@ impl Own {
         self.wanted_at.is_some() || self.setup.program.is_some() || self.host_check.is_some()
     }
 
+    /// Returns true if this member has neither work nor a record, and the last review has seen whether it leads.
+    pub(super) fn is_idle(&self, group: &Group) -> bool {
+        !self.has_ever_worked() && self.record == Record::default() && self.tenure.is_some() == group.believes_to_lead()
+    }
+
     /// Returns why its host check bars this member. It does so until it first passes, or a broken host would get the
     /// work after each restart.
     pub(super) fn host_objection(&self) -> Option<String> {

@@ -105,6 +105,11 @@ impl Peers {
         let candidacies = self.absent.values().map(|absent| &absent.last_heard.candidacy);
         candidacies.filter(|candidacy| candidacy.expects_work).map(|candidacy| &candidacy.name)
     }
+
+    /// Returns true if no candidacy of any peer is known, present or absent.
+    pub(super) fn are_unheard(&self) -> bool {
+        self.heard.is_empty() && self.absent.is_empty()
+    }
 }
 
 /// Turns the age of a setback, as a peer has sent it, into a time on this member's clock.

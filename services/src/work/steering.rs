@@ -115,6 +115,12 @@ impl Work {
         group.steer(succession::willingness(&me, None, leader, &others), may_work, now)
     }
 
+    /// Returns true if this member is not slow, and [`steer_by_fitness`](Self::steer_by_fitness) has acted on that.
+    pub(super) fn is_steered_as_fit(group: &Group) -> bool {
+        let may_work = true;
+        group.fitness_of(group.me().id) != Fitness::Slow && group.is_steered(Willingness::Preempts, may_work)
+    }
+
     /// Keeps the lead and the lease away from an observer. Returns true if this has given the group something to do.
     ///
     /// An observer announces no candidacy, because it could never replace a voter.
