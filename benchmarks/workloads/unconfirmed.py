@@ -55,8 +55,7 @@ class Crew:
 
     def cpu_seconds(self) -> float:
         """Returns the processor time of the writer and the leader."""
-        folders = [Path(f"/proc/{member.child.pid}/task") for member in (self.writer, self.leader)]
-        return sum(int(file.read_text().split()[0]) for folder in folders for file in folder.glob("*/schedstat")) / 1e9
+        return self.writer.cpu_seconds() + self.leader.cpu_seconds()
 
     def confirm(self) -> float:
         """Brings the voter back, and returns the seconds until everybody has confirmed every message."""

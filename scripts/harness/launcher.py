@@ -91,6 +91,11 @@ class Process:
         """Returns the bytes that it has sent to the disk, which the kernel counts in whole pages."""
         return self.counter("io", "write_bytes")
 
+    def cpu_seconds(self) -> float:
+        """Returns the processor time of the threads that it has."""
+        threads = Path(f"/proc/{self.child.pid}/task").glob("*/schedstat")
+        return sum(int(file.read_text().split()[0]) for file in threads) / 1e9
+
     def counter(self, file: str, name: str) -> int:
         return int(Path(f"/proc/{self.child.pid}/{file}").read_text().split(f"\n{name}:")[1].split()[0])
 
