@@ -26,6 +26,7 @@ MODULES = [
     "--rooms",
     "--services",
     "--slow",
+    "--soak",
     "--unconfirmed",
 ]
 
