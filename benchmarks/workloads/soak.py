@@ -4,7 +4,7 @@ Measures whether the memory and the idle CPU time of three members level off in 
 
 The members have data directories, locks and --keep. Each round of use has messages in several rooms, keys, a lock, a
 small file, a search, and the visit of an observer. A visitor has a data directory or none, and leaves or is killed;
-some return. --pace sets the rounds a minute (15). The run has twelve quiet pauses, and prints a row after each.
+some return. --pace sets the rounds a minute (15). It prints a row after each of 13 quiet pauses.
 
 A step that fails is counted and the run goes on, so that a busy machine does not end it.
 """
@@ -150,6 +150,7 @@ def measure(site: Trio, minutes: float, pace: float) -> None:
     pause = QUIET_SHARE * period
     print("| minute | visits | failed steps | private memory, MiB | idle CPU, ms a second |")
     print("| --- | --- | --- | --- | --- |", flush=True)
+    soak.report(0, pause)
     began = time.monotonic()
     for row in range(1, ROWS + 1):
         quiet_at = began + row * period - pause
