@@ -79,8 +79,7 @@ pub use output::{Counts, Event, SayError, To, Transmit};
 /// # Untrusted input
 ///
 /// Messages may have any content. The pool ignores and [counts](Self::counts) everything that no honest pool sends.
-/// Nothing panics, overflows, or takes more than linear time in the size of the message. (One exception: a record of an
-/// unknown session, while the table is full, costs a scan of the whole table.)
+/// Nothing panics, overflows, or takes more than linear time in the size of the message and of its answer.
 #[derive(Clone, Debug)]
 pub struct Pool<P> {
     session: Session,
@@ -240,7 +239,7 @@ impl<P: Copy + Ord + Debug> Pool<P> {
                 self.compare(from, &ranges, now);
                 self.fill_gaps(from, &ranges, now);
                 if reply {
-                    self.send_digest(from, false);
+                    self.answer_digest(from, &ranges);
                 }
             }
             Message::Pull { wants } => self.answer(from, &wants),
@@ -308,7 +307,7 @@ impl<P: Copy + Ord + Debug> Pool<P> {
     /// An author's records are in the order said, and each record comes after all that its author had seen. A late
     /// record may belong before one that the pool has [shown](Event::Delivered) earlier.
     pub fn records(&self) -> impl Iterator<Item = LogRecord> {
-        let shown = self.streams.iter().flat_map(|(_, stream)| stream.numbered(0..stream.delivered()));
+        let shown = self.streams.with_records().flat_map(|(_, stream)| stream.numbered(0..stream.delivered()));
         let mut records: Vec<LogRecord> = shown.flat_map(|records| records.records().collect::<Vec<_>>()).collect();
         records.sort_by_key(|record| (record.lamport, record.id.session));
         records.into_iter()

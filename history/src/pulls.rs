@@ -23,7 +23,7 @@ const RECAP_MESSAGES: u64 = 50;
 /// The weight after which a recap ends. The log will bring the same messages again, so it has to be small.
 const RECAP_BYTES: usize = 16 * 1024;
 
-/// The most sessions that one message brings back into a full pool. Each costs a scan of the pool's table. The next
+/// The most sessions that one message brings back into a full pool. Each makes the pool forget another. The next
 /// digest brings back others.
 const MAX_RECALLED: usize = 64;
 

@@ -21,7 +21,7 @@ use crate::{Batch, Eraser, Index, LogRecord, Session, is_tombstone, is_withheld}
 impl<P: Copy + Ord + std::fmt::Debug> Pool<P> {
     /// Returns the number of kept records.
     pub fn len(&self) -> usize {
-        self.streams.iter().map(|(_, stream)| stream.len()).sum::<u64>() as usize
+        self.streams.with_records().map(|(_, stream)| stream.len()).sum::<u64>() as usize
     }
 
     /// Returns true if the pool keeps no record.
@@ -136,7 +136,7 @@ impl<P: Copy + Ord + std::fmt::Debug> Pool<P> {
 
     /// Returns the sessions with kept records.
     pub(crate) fn with_records(&self) -> Vec<Session> {
-        self.streams.iter().filter(|(_, stream)| stream.len() > 0).map(|(session, _)| session).collect()
+        self.streams.with_records().map(|(session, _)| session).collect()
     }
 
     /// Returns the kept records of a session with these numbers, in their order.

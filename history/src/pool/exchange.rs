@@ -5,6 +5,10 @@
 //! those ranges. If Ben's pool has Ana's records up to 4, and Carol's digest shows them up to 9, Ben pulls from 5 on.
 //! He does the same if record 9 itself arrives. Carol can answer although Ana has gone.
 //!
+//! A digest also names the *idle* sessions, which keep no records, because a peer may have to ask what became of them.
+//! Each run of a member leaves one behind, and comparing thousands every second would keep a quiet group busy. So
+//! peers compare all of them when they meet, and afterwards a *sample* in which they take turns.
+//!
 //! An answer has a size limit, and ends with a `Rest` if there is more. A `Rest` also reveals records that the peer no
 //! longer has. The pool then asks all other peers before it skips them: see `missing`.
 //!
@@ -20,6 +24,7 @@ use super::message::{Message, Range, Want};
 use super::missing::Skip;
 use super::output::{To, Transmit};
 use super::stream::{Kept, Stream};
+use super::streams::SAMPLED_SESSIONS;
 use crate::{Batch, Session};
 
 impl<P: Copy + Ord> Pool<P> {
@@ -128,18 +133,28 @@ impl<P: Copy + Ord> Pool<P> {
         self.compare(peer, &there, now);
     }
 
-    /// Exchanges digests with one random reachable peer.
+    /// Exchanges samples with one random reachable peer.
     pub(super) fn exchange(&mut self) {
         if self.reachable.is_empty() {
             return;
         }
         let at = self.rng.random_range(0..self.reachable.len());
         if let Some(peer) = self.reachable.iter().nth(at).copied() {
-            self.send_digest(peer, true);
+            let ranges = self.streams.sample();
+            self.send(peer, Message::Digest { ranges, reply: true });
         }
     }
 
-    /// Sends this pool's digest to a peer.
+    /// Answers a sample with a sample, and a whole digest with a whole one.
+    pub(super) fn answer_digest(&mut self, peer: P, theirs: &[Range]) {
+        // The message has no flag for this, but a sample that leaves anything out has exactly so many idle sessions.
+        // A whole digest that has as many by chance gets the rest in later samples.
+        let is_sample = theirs.iter().filter(|range| range.lo == range.hi).count() == SAMPLED_SESSIONS;
+        let ranges = if is_sample { self.streams.sample() } else { self.streams.ranges() };
+        self.send(peer, Message::Digest { ranges, reply: false });
+    }
+
+    /// Sends this pool's whole digest to a peer.
     pub(super) fn send_digest(&mut self, peer: P, reply: bool) {
         let ranges = self.streams.ranges();
         self.send(peer, Message::Digest { ranges, reply });

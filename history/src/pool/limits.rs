@@ -68,7 +68,7 @@ pub struct Limits {
     pub total_bytes: usize,
     /// The most known sessions, with or without records, the pool's own included.
     ///
-    /// Each costs about 150 bytes here and 30 in every digest. Above the limit the pool forgets the session that has
+    /// Each costs about 250 bytes here and 30 in a whole digest. Above the limit the pool forgets the session that has
     /// been silent the longest, those without records first: see [`Pool`](crate::Pool).
     pub sessions: usize,
 }

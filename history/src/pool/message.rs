@@ -31,7 +31,7 @@ pub enum Message {
     /// The ranges of records that the sender has. The receiver pulls the records that it lacks. If `reply` is set, it
     /// answers with its own digest.
     Digest {
-        /// One range for each known session.
+        /// One range for each session that keeps records, and for all or some of the other known ones.
         ranges: Vec<Range>,
         /// True if the sender wants the receiver's digest in return.
         reply: bool,

@@ -1,9 +1,10 @@
 //! One promise a test.
 
+use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use history::{Event, Limits, MAX_BODY_BYTES, Message, Pool, SayError, To};
+use history::{Event, Limits, MAX_BODY_BYTES, Message, Pool, Range, SayError, To};
 
 use crate::cluster::{Cluster, id, range, record};
 use crate::{session, start};
@@ -375,6 +376,45 @@ fn above_the_table_bound_the_longest_silent_session_is_forgotten_and_never_shown
 }
 
 #[test]
+fn a_session_that_has_spoken_again_outlasts_one_that_began_later() {
+    let mut cluster = Cluster::new(1, Limits { sessions: 3, ..Limits::default() });
+    for (said, lamport) in [(id(1, 0), 1), (id(2, 0), 2), (id(1, 1), 3), (id(3, 0), 4)] {
+        cluster.receive(0, 1, Message::Records(record(said, lamport, &[]).into()));
+    }
+    let kept: Vec<_> = cluster.pools[0].records().map(|record| record.id).collect();
+    assert_eq!(kept, [id(1, 0), id(1, 1), id(3, 0)]);
+}
+
+#[test]
+fn the_digests_of_a_quiet_pool_stay_small_and_name_every_session_in_turn() {
+    let (mut pool, now) = after_many_visits();
+    pool.say(None, "unconfirmed".into(), now).unwrap();
+    let mut named = BTreeSet::new();
+    for _ in 0..5 {
+        pool.handle_timeout(pool.poll_timeout().unwrap());
+        let sample = digest(&mut pool);
+        assert_eq!(sample.len(), 65);
+        assert!(sample.iter().any(|range| range.session == pool.session()), "unconfirmed records are always offered");
+        named.extend(sample.iter().map(|range| range.session));
+    }
+    assert_eq!(named.len(), pool.sessions());
+}
+
+#[test]
+fn a_sample_is_answered_with_a_sample_and_a_whole_digest_with_a_whole_one() {
+    let (mut pool, now) = after_many_visits();
+    pool.handle_timeout(pool.poll_timeout().unwrap());
+    let sample = digest(&mut pool);
+    pool.handle_reachable(3, now);
+    let whole = digest(&mut pool);
+    assert_eq!(whole.len(), pool.sessions());
+    for (ranges, answered) in [(sample, 64), (whole, pool.sessions()), (Vec::new(), pool.sessions())] {
+        pool.handle_message(1, Message::Digest { ranges, reply: true }, now);
+        assert_eq!(digest(&mut pool).len(), answered);
+    }
+}
+
+#[test]
 fn a_timeout_that_comes_early_changes_nothing() {
     let mut cluster = Cluster::linked(2, Limits::default());
     cluster.receive(0, 1, Message::Records(record(id(5, 0), 2, &[id(6, 0)]).into()));
@@ -404,6 +444,27 @@ fn after_a_skip() -> (Pool<usize>, Instant) {
         pool.handle_timeout(now);
     }
     (pool, now)
+}
+
+/// Such a pool, which knows 300 sessions whose records are all confirmed.
+fn after_many_visits() -> (Pool<usize>, Instant) {
+    let (mut witness, now) = between_two_peers();
+    for visitor in 1..=300 {
+        witness.handle_message(1, Message::Records(record(id(visitor, 0), 1, &[]).into()), now);
+    }
+    let (mut pool, _) = between_two_peers();
+    pool.adopt(witness.baseline(), now);
+    while pool.poll_transmit().is_some() {}
+    (pool, now)
+}
+
+/// Returns the ranges of the next digest that the pool sends.
+fn digest(pool: &mut Pool<usize>) -> Vec<Range> {
+    loop {
+        if let Message::Digest { ranges, .. } = pool.poll_transmit().expect("a digest is sent").message {
+            return ranges;
+        }
+    }
 }
 
 /// Returns the peers from which the pool has pulled since the last call, each with the first number that it wants.
