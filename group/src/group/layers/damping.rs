@@ -35,6 +35,9 @@ const MAX_DAMPED: usize = 4_096;
 pub(crate) struct Damping {
     /// The latest run under each name, unless it has said goodbye.
     runs: BTreeMap<String, Run>,
+    /// The end of the damping of each peer that is in a crash loop. It follows from `runs`, which has an entry for each
+    /// member that was killed lately, and so is too long to search at each input.
+    damped_until: BTreeMap<PeerId, Instant>,
 }
 
 #[derive(Clone, Debug)]
@@ -53,6 +56,11 @@ struct Run {
 impl Damping {
     /// Notes that a peer is reachable, and counts a crash if it replaces an earlier run under its name.
     pub(super) fn handle_reachable(&mut self, peer: &PeerInfo, now: Instant) {
+        self.note_run(peer, now);
+        self.review();
+    }
+
+    fn note_run(&mut self, peer: &PeerInfo, now: Instant) {
         self.runs.retain(|_, run| run.lost.is_none_or(|lost| now < lost + FORGET_AFTER));
         let has_room = self.runs.len() < MAX_DAMPED;
         let crashes = match self.runs.get_mut(&peer.name) {
@@ -75,7 +83,8 @@ impl Damping {
     /// Notes that a peer is out of reach. A goodbye clears its record, so that orderly restarts are never damped.
     pub(super) fn handle_unreachable(&mut self, peer: PeerId, why: Unreachable, now: Instant) {
         if why == Unreachable::Left {
-            return self.runs.retain(|_, run| run.peer != peer);
+            self.runs.retain(|_, run| run.peer != peer);
+            return self.review();
         }
         for run in self.runs.values_mut().filter(|run| run.peer == peer) {
             // This is called again when more is known of the reason, and the first time stands.
@@ -83,11 +92,20 @@ impl Damping {
         }
     }
 
-    /// Returns how long a peer is still damped, if it is. A single crash is no loop, and costs nothing.
+    /// Works out anew who is damped. A single crash is no loop, and costs nothing.
+    fn review(&mut self) {
+        self.damped_until.clear();
+        for run in self.runs.values().filter(|run| run.crashes > 1) {
+            let end = run.began + DAMPING.after(run.crashes - 1);
+            // One id may be on record under several names.
+            let latest = self.damped_until.entry(run.peer).or_insert(end);
+            *latest = end.max(*latest);
+        }
+    }
+
+    /// Returns how long a peer is still damped, if it is.
     pub(crate) fn delay(&self, peer: PeerId, now: Instant) -> Option<Delay> {
-        // One id may be on record under several names.
-        let runs = self.runs.values().filter(|run| run.crashes > 1 && run.peer == peer);
-        let end = runs.map(|run| run.began + DAMPING.after(run.crashes - 1)).max()?;
+        let end = *self.damped_until.get(&peer)?;
         Delay::until(end, "it has crashed repeatedly", now)
     }
 }
