@@ -18,7 +18,7 @@ use crate::name::Name;
 /// The most peers about which a register has a decision. One more forgets the oldest decision.
 const MAX_DECISIONS: usize = 1_024;
 
-/// The most names with a last holder. One more drops the holder that joined first.
+/// The most names with a last holder. One more drops the absent holder that joined first.
 const MAX_HOLDERS: usize = 1_024;
 
 /// The furthest that the number of a decision may be ahead of the known ones. Nobody decides so often, and without this
@@ -202,11 +202,19 @@ impl Register {
         self.decisions.last().map_or(0, |decision| decision.number)
     }
 
-    /// Notes that a peer joined under a name.
-    pub(crate) fn note_holder(&mut self, name: &Name, peer: PeerId, seniority: u64) {
+    /// Notes that a peer joined under a name. `is_listed` tells whether the roster has a peer.
+    pub(crate) fn note_holder(
+        &mut self,
+        name: &Name,
+        peer: PeerId,
+        seniority: u64,
+        is_listed: impl Fn(PeerId) -> bool,
+    ) {
         self.holders.insert(NameHash::of(name.as_str()), Holder { peer, seniority });
         if self.holders.len() > MAX_HOLDERS {
-            let oldest = self.holders.iter().min_by_key(|(_, holder)| holder.seniority).map(|(name, _)| *name);
+            // The voters have usually joined first, and must not lose their names to observers that come and go.
+            let claim = |holder: &Holder| (is_listed(holder.peer), holder.seniority);
+            let oldest = self.holders.iter().min_by_key(|(_, holder)| claim(holder)).map(|(name, _)| *name);
             oldest.map(|name| self.holders.remove(&name));
         }
     }
@@ -308,11 +316,22 @@ mod tests {
     fn a_name_has_one_last_holder_and_the_oldest_holder_leaves() {
         let mut register = Register::default();
         for n in 0..=MAX_HOLDERS {
-            register.note_holder(&name(&format!("p{n}")), peer(n), n as u64);
+            register.note_holder(&name(&format!("p{n}")), peer(n), n as u64, |_| false);
         }
         assert!(register.is_sound() && register.last_holder("p0").is_none());
         assert_eq!(register.last_holder("P1"), Some(peer(1)));
-        register.note_holder(&name("p1"), peer(7), 9_999);
+        register.note_holder(&name("p1"), peer(7), 9_999, |_| false);
         assert_eq!((register.last_holder("p1"), register.last_holder("p2")), (Some(peer(7)), Some(peer(2))));
+    }
+
+    #[test]
+    fn a_member_that_is_here_keeps_its_name_however_many_come_and_go() {
+        let mut register = Register::default();
+        let server = peer(0);
+        for n in 0..=MAX_HOLDERS {
+            register.note_holder(&name(&format!("p{n}")), peer(n), n as u64, |holder| holder == server);
+        }
+        assert_eq!(register.last_holder("p0"), Some(server));
+        assert_eq!(register.last_holder("p1"), None);
     }
 }

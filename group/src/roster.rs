@@ -147,6 +147,10 @@ impl Roster {
         User { name, seniority: self.next_seniority, joined_at, formerly, is_known: true }
     }
 
+    fn note_holder(&mut self, name: &Name, peer: PeerId, seniority: u64) {
+        self.register.note_holder(name, peer, seniority, |holder| self.homes.contains_key(&holder));
+    }
+
     /// Applies one edit. The leader then sends it to the others with the change from [`Roster::commit`].
     pub(crate) fn make(&mut self, edit: &Edit) {
         if let Edit::Member(_, Home { own: user, .. }) | Edit::User(_, user) = edit {
@@ -155,7 +159,7 @@ impl Roster {
         match edit {
             Edit::Member(peer, home) => {
                 if home.incarnation != Incarnation::only(*peer) {
-                    self.register.note_holder(&home.own.name, *peer, home.own.seniority);
+                    self.note_holder(&home.own.name, *peer, home.own.seniority);
                 }
                 self.homes.insert(*peer, home.clone());
             }
@@ -164,7 +168,7 @@ impl Roster {
                 let removed = &decision.peer;
                 if self.register.has_just_barred(removed.id) {
                     // Whoever asks again for the removal of this name means the same peer.
-                    self.register.note_holder(&removed.name, removed.id, self.next_seniority);
+                    self.note_holder(&removed.name, removed.id, self.next_seniority);
                 }
             }
             Edit::Drop(id, _) if id.is_member() => drop(self.homes.remove(&id.home)),
@@ -175,7 +179,7 @@ impl Roster {
                     Some(home) if id.is_member() => {
                         home.own = user.clone();
                         if is_free && home.incarnation != Incarnation::only(id.home) {
-                            self.register.note_holder(&user.name, id.home, user.seniority);
+                            self.note_holder(&user.name, id.home, user.seniority);
                         }
                     }
                     Some(home) => drop(home.users.insert(id.user, user.clone())),

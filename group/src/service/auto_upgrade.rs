@@ -290,7 +290,7 @@ mod tests {
         upgrade.handle_register(&register, me);
         assert_eq!(doubtful(&upgrade), [ben]);
 
-        register.note_holder(&"ben".parse().unwrap(), reinstalled, 1);
+        register.note_holder(&"ben".parse().unwrap(), reinstalled, 1, |_| false);
         upgrade.handle_register(&register, me);
         assert_eq!(doubtful(&upgrade), [reinstalled]);
     }

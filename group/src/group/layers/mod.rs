@@ -201,7 +201,7 @@ impl Layers {
     ) {
         match envelope {
             Envelope::Hello(hello) => {
-                self.observers.handle_hello(from, hello.features & OBSERVER != 0);
+                self.observers.handle_hello(from, hello.features & OBSERVER != 0, members.register());
                 let needs_answer = self.versions.handle_hello(from, &hello);
                 self.seats.handle_wish(from, SeatWish::of(hello.features), cx.now.instant);
                 // Without fixed voters, a laptop leads like any member.

@@ -4,10 +4,15 @@
 //! Ana's laptop is stolen while the servers have no quorum. It can be removed at once, whereas a server cannot, so the
 //! leader must tell the two apart when neither answers. The list is stored, since an outage often includes a restart.
 
+use std::collections::BTreeSet;
+
 use overlay::PeerId;
 
-/// The most observers that are remembered. One more forgets the one that was met first.
-const MAX_OBSERVERS: usize = 1_024;
+use crate::register::Register;
+
+/// The most observers that are remembered: all whose names fit into the register, and as many others. One more forgets
+/// the first met of those others.
+const MAX_OBSERVERS: usize = 2_048;
 
 /// The peers whose latest hello said that they are observers.
 #[derive(Clone, Debug, Default)]
@@ -25,7 +30,7 @@ impl Observers {
     }
 
     /// Notes what a peer's hello says about it.
-    pub(super) fn handle_hello(&mut self, peer: PeerId, is_observer: bool) {
+    pub(super) fn handle_hello(&mut self, peer: PeerId, is_observer: bool, register: &Register) {
         if is_observer == self.contains(peer) {
             return;
         }
@@ -36,7 +41,10 @@ impl Observers {
             self.peers.retain(|known| *known != peer);
         }
         if self.peers.len() > MAX_OBSERVERS {
-            self.peers.remove(0);
+            // A forgotten observer that still holds a name would count as a spare.
+            let holders: BTreeSet<PeerId> = register.holders().collect();
+            let first_other = self.peers.iter().position(|known| !holders.contains(known));
+            self.peers.remove(first_other.unwrap_or(0));
         }
     }
 
@@ -58,24 +66,27 @@ mod tests {
     #[test]
     fn the_latest_hello_counts_and_only_a_change_is_stored() {
         let [laptop, server] = [PeerId::random(), PeerId::random()];
+        let register = Register::default();
         let mut observers = Observers::stored(vec![laptop]);
-        observers.handle_hello(laptop, true);
-        observers.handle_hello(server, false);
+        observers.handle_hello(laptop, true, &register);
+        observers.handle_hello(server, false, &register);
         assert_eq!(observers.poll_change(), None);
 
-        observers.handle_hello(laptop, false);
-        observers.handle_hello(server, true);
+        observers.handle_hello(laptop, false, &register);
+        observers.handle_hello(server, true, &register);
         assert_eq!(observers.poll_change(), Some(vec![server]));
         assert_eq!(observers.poll_change(), None);
     }
 
     #[test]
-    fn a_full_list_forgets_the_observer_that_was_met_first() {
+    fn a_full_list_forgets_the_first_observer_that_holds_no_name() {
         let peers: Vec<_> = (0..=MAX_OBSERVERS).map(|_| PeerId::random()).collect();
+        let mut register = Register::default();
+        register.note_holder(&"laptop".parse().unwrap(), peers[0], 1, |_| false);
         let mut observers = Observers::default();
         for peer in &peers {
-            observers.handle_hello(*peer, true);
+            observers.handle_hello(*peer, true, &register);
         }
-        assert_eq!(observers.poll_change(), Some(peers[1..].to_vec()));
+        assert_eq!(observers.poll_change(), Some([&peers[..1], &peers[2..]].concat()));
     }
 }
