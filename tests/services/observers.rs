@@ -137,6 +137,23 @@ fn an_absent_observer_is_removed_without_a_quorum_even_after_a_restart() {
     assert_eq!(trio.status(0)["barred"], json!([{"id": id, "name": "app"}]));
 }
 
+#[test]
+fn an_answer_names_a_voter_that_has_left_but_no_such_observer() {
+    let trio = Trio::new();
+    let [_alice, _bob, carol] = trio.found(&[]);
+    let app = Process::spawn("app", newcomer(&trio, "app").arg("--observer"));
+    event(&app, "ready");
+    let members = || trio.json(0, "members")["members"].as_array().map(Vec::len);
+    eventually("alice has met it", || members() == Some(4));
+    stop(&app);
+    stop(&carol);
+    eventually("both have left", || members() == Some(2));
+
+    let reply = trio.home.ask("alice", &json!({"do": "room", "new": "db"}));
+    let unreached = reply["unreached"].as_array().expect("the room is open");
+    assert!(unreached.contains(&json!("carol")) && !unreached.contains(&json!("app")), "{reply}");
+}
+
 /// Returns the command of a further member with a data directory.
 pub(crate) fn newcomer(trio: &Trio, name: &str) -> Command {
     let mut command = trio.home.node(["--json", "--name", name, "--data-dir", name, "--group", &trio.group]);

@@ -27,6 +27,10 @@ use crate::private::mailbox::Kept;
 /// How long an absent member is still named as one that a revocation has not reached.
 const MISSED_FOR: Duration = Duration::from_secs(7 * 24 * 3600);
 
+/// The most observers that are named although they are away. These have vanished without a goodbye, and so may be
+/// running behind a partition. Most were just discarded, and a long list of them would hide a server that is missing.
+const MAX_LOST_OBSERVERS: usize = 5;
+
 impl Chat {
     /// Returns true if [`handle_event`](Self::handle_event) must see the events about these messages of one session.
     pub fn concerns(&self, ids: Range<MessageId>) -> bool {
@@ -214,15 +218,25 @@ impl Chat {
     }
 
     /// Returns the members that are not known to have a change: those here, and those away that may return as they
-    /// were.
-    pub fn unreached(&self, receipt: Receipt, now: Timestamp) -> BTreeSet<Name> {
-        let is_recent = |known: &&Known| {
+    /// were. Of the absent ones for which `was_observer` is true, it returns only the few that have vanished last.
+    pub fn unreached(&self, receipt: Receipt, was_observer: impl Fn(PeerId) -> bool, now: Timestamp) -> BTreeSet<Name> {
+        let lacks_it = |known: &&Known| {
+            known.is_member() && !self.people.is_removed(known.id) && !self.has_reached(known.id, receipt)
+        };
+        let may_return = |known: &&Known| {
             Duration::from_millis(now.as_millis().saturating_sub(known.seen.as_millis())) < MISSED_FOR
                 && (known.role == Role::Member || !known.said_goodbye)
                 && self.people.find(known.name.as_str()).is_none_or(|last| last.id == known.id || !last.is_member())
         };
-        let all = self.people.present().chain(self.people.away().filter(|known| known.is_member()).filter(is_recent));
-        let members = all.filter(|known| known.is_member() && !self.people.is_removed(known.id));
-        members.filter(|known| !self.has_reached(known.id, receipt)).map(|known| known.name.clone()).collect()
+        let away = self.people.away().filter(lacks_it);
+        let (mut observers, others): (Vec<_>, Vec<_>) = away.partition(|known| was_observer(known.id));
+        // Nobody waits for an observer that has said goodbye.
+        observers.retain(|known| !known.said_goodbye);
+        observers.sort_by_key(|known| std::cmp::Reverse(known.seen));
+
+        let mut unreached: Vec<_> = self.people.present().filter(lacks_it).collect();
+        unreached.extend(others.into_iter().filter(may_return));
+        unreached.extend(observers.into_iter().filter(may_return).take(MAX_LOST_OBSERVERS));
+        unreached.into_iter().map(|known| known.name.clone()).collect()
     }
 }

@@ -75,8 +75,9 @@ impl Change {
 
     fn settle(&self, storage: Storage, unstored: &mut Vec<Receipt>, cx: &Context<'_>) -> Settlement {
         let mut unreached = BTreeSet::new();
+        let was_observer = |peer| cx.group.voter_view().was_observer(peer);
         for receipt in self.receipts() {
-            unreached.extend(cx.chat.unreached(*receipt, cx.now.wall));
+            unreached.extend(cx.chat.unreached(*receipt, was_observer, cx.now.wall));
             if storage == Storage::Failed && !unstored.contains(receipt) {
                 unstored.push(*receipt);
             }

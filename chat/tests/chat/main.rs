@@ -11,6 +11,7 @@ mod rooms;
 mod secrets;
 mod signing_in;
 mod spreading;
+mod unreached;
 mod waiting;
 
 use std::time::Duration;

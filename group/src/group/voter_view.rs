@@ -114,6 +114,13 @@ impl VoterView<'_> {
         self.group.engine.is_voter_or_spare(peer) || (self.group.is_observer(peer) && self.group.is_headless(peer))
     }
 
+    /// Returns true for a peer that was an observer among fixed voters when this member last met it.
+    pub fn was_observer(self, peer: PeerId) -> bool {
+        let Self { group } = self;
+        let has_said_so = group.initial_config().is_some() && group.engine.layers.observers.contains(peer);
+        has_said_so && !group.history().log().voters().contains(&peer)
+    }
+
     /// Returns true for the member of `folkmoot open` in a group without fixed voters, where people come and go.
     pub fn is_among_laptops(self) -> bool {
         self.group.engine.gate.is_laptop && self.group.initial_config().is_none()
