@@ -10,6 +10,7 @@
 //! stale or forged, so the questions run side by side, and everything that is remembered has a bound.
 
 mod network;
+mod outreach;
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -30,6 +31,7 @@ use transport::runtime::timeout;
 use transport::{DialError, PeerInfo, Refusal};
 
 use self::network::{Change, Network};
+use self::outreach::{Outreach, Step};
 use crate::admission::probe::who_is_at;
 use crate::logs::diagnostics;
 use crate::process::exit::Failure;
@@ -90,19 +92,28 @@ impl Search {
         may_found: bool,
     ) -> Result<Option<Self>, Failure> {
         match Self::find(settings, config, may_found).await {
-            Err(why) if settings.is_implied => {
+            Err(Failure::Discovery { why, .. }) if settings.is_implied => {
                 warn!(
                     target: LOG_TARGET,
                     "cannot search the local network: {why}: if addresses have changed, use --leader HOST:PORT"
                 );
                 Ok(None)
             }
-            outcome => outcome.map(Some).map_err(Failure::Discovery),
+            outcome => outcome.map(Some),
         }
     }
 
-    async fn find(settings: &Settings, config: &mut Config, may_found: bool) -> Result<Self, String> {
-        let network = Network::open(config, settings.interface.as_deref()).map_err(|error| error.to_string())?;
+    async fn find(settings: &Settings, config: &mut Config, may_found: bool) -> Result<Self, Failure> {
+        if network::is_port_taken(config.bind) {
+            return Err(Failure::Discovery {
+                why: format!("another program has UDP port {} to itself", network::PORT),
+                remedy: "end that program, or use --leader HOST:PORT in place of --discover",
+            });
+        }
+        let unusable =
+            |why| Failure::Discovery { why, remedy: "choose another --discover or --bind, or use --leader HOST:PORT" };
+        let network =
+            Network::open(config, settings.interface.as_deref()).map_err(|error| unusable(error.to_string()))?;
         let mut search = Self(Neighbours::new(network));
         let first = timeout(SEARCH, search.first(config)).await.flatten();
         let searched = search.0.network.searched().join(", ");
@@ -115,7 +126,7 @@ impl Search {
             }
             // A laptop is often alone or offline, and the search goes on.
             None if settings.is_implied => {}
-            None if searched.is_empty() => return Err(search.0.network.no_interface()),
+            None if searched.is_empty() => return Err(unusable(search.0.network.no_interface())),
             None => diagnostics::tell(&nobody(&searched, config, may_found)),
         }
         Ok(search)
@@ -288,19 +299,25 @@ struct Follower {
 impl Follower {
     /// Meets all members that announce themselves, until this member has left or the network is gone.
     async fn follow(&mut self) -> Option<()> {
-        let mut announced = Vec::new();
+        let mut outreach = Outreach::new(Instant::now());
         loop {
             self.config.secrets = self.node.access().secrets_for_discovery();
             let tags = tags(&self.config);
-            // Queries back off to one an hour. So that groups still meet after an outage, each leader keeps announcing,
-            // and so does a member without one.
-            if tags != announced || self.node.leader().await.ok()?.is_none_or(|leader| leader.me) {
-                match self.neighbours.network.announce(self.node.port(), &tags) {
-                    Ok(()) => announced = tags,
+            let follows_another = self.node.leader().await.ok()?.is_some_and(|leader| !leader.me);
+            let network = &mut self.neighbours.network;
+            match outreach.next_step(&tags, follows_another, Instant::now()) {
+                Some(Step::Announce) => match network.announce(self.node.port(), &tags) {
+                    Ok(()) => outreach.note_announced(tags),
                     Err(error) => {
                         warn!(target: LOG_TARGET, %error, "others cannot find this member: give them its address")
                     }
+                },
+                Some(Step::SearchAgain) => {
+                    if let Err(error) = network.search_again() {
+                        warn!(target: LOG_TARGET, %error, "cannot search the local network again");
+                    }
                 }
+                None => {}
             }
             self.ask_absent().await?;
             let until = Instant::now() + LOOK_AGAIN;

@@ -8,7 +8,8 @@
 //! member. They are only hints, and the handshake decides who is a member.
 
 use std::collections::BTreeSet;
-use std::net::{IpAddr, SocketAddr, SocketAddrV6};
+use std::io;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, SocketAddrV6};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -16,6 +17,12 @@ use folkmoot::Config;
 use mdns_sd::{
     Error, IfKind, IfPredicate, Receiver, ResolvedService, ScopedIp, ServiceDaemon, ServiceEvent, ServiceInfo,
 };
+use socket2::{Domain, Socket, Type};
+
+use crate::platform;
+
+/// The UDP port of multicast DNS, which all programs on a machine have to share.
+pub(super) const PORT: u16 = 5353;
 
 /// The type of the service.
 const SERVICE: &str = "_folkmoot._tcp.local.";
@@ -39,6 +46,8 @@ pub(super) enum Change {
 pub(super) struct Network {
     daemon: ServiceDaemon,
     events: Receiver<ServiceEvent>,
+    /// The events of the search that replaces the one of `events`, which is read to its end first.
+    later_events: Option<Receiver<ServiceEvent>>,
     interfaces: IfKind,
     searched: Arc<Mutex<BTreeSet<String>>>,
     /// This member's own announcement, whose name tells nothing about it.
@@ -71,7 +80,7 @@ impl Network {
         daemon.enable_interface(interfaces.clone())?;
         let events = daemon.browse(SERVICE)?;
         let instance = format!("{:016x}", rand::random::<u64>());
-        Ok(Self { daemon, events, interfaces, searched, instance, ip, only, announced: None })
+        Ok(Self { daemon, events, later_events: None, interfaces, searched, instance, ip, only, announced: None })
     }
 
     /// Returns the names of the interfaces on which the search runs.
@@ -104,10 +113,21 @@ impl Network {
         self.daemon.register(service)
     }
 
+    /// Begins the search anew, so that its queries are frequent again. They name the members that this one knows,
+    /// which therefore do not answer.
+    pub(super) fn search_again(&mut self) -> Result<(), Error> {
+        self.later_events = Some(self.daemon.browse(SERVICE)?);
+        Ok(())
+    }
+
     /// Waits for the next change that concerns a member with one of these tags. Returns `None` if the search has ended.
-    pub(super) async fn next(&self, tags: &[String]) -> Option<Change> {
+    pub(super) async fn next(&mut self, tags: &[String]) -> Option<Change> {
         loop {
-            match self.events.recv_async().await.ok()? {
+            let Ok(event) = self.events.recv_async().await else {
+                self.events = self.later_events.take()?;
+                continue;
+            };
+            match event {
                 ServiceEvent::ServiceResolved(service) => {
                     let instance = service.get_fullname().to_owned();
                     if !instance.starts_with(&self.instance) && is_ours(&service, tags) {
@@ -129,6 +149,28 @@ impl Drop for Network {
         }
         let _ = self.daemon.shutdown();
     }
+}
+
+/// Returns true if other programs keep [`PORT`] to themselves, in every address family that a member at `ip` searches.
+///
+/// The daemon starts even without a socket, and its silence would look like a network that blocks multicast.
+pub(super) fn is_port_taken(ip: IpAddr) -> bool {
+    let v4 = IpAddr::from(Ipv4Addr::UNSPECIFIED);
+    let v6 = IpAddr::from(Ipv6Addr::UNSPECIFIED);
+    let is_taken =
+        |any| bind_shared(SocketAddr::new(any, PORT)).is_err_and(|error| error.kind() == io::ErrorKind::AddrInUse);
+    match ip {
+        IpAddr::V4(_) => is_taken(v4),
+        IpAddr::V6(ip) if ip.is_unspecified() => is_taken(v4) && is_taken(v6),
+        IpAddr::V6(_) => is_taken(v6),
+    }
+}
+
+/// Binds an address for a moment, in the way that the daemon does.
+fn bind_shared(address: SocketAddr) -> io::Result<()> {
+    let socket = Socket::new(Domain::for_address(address), Type::DGRAM, None)?;
+    platform::socket::share_port(&socket)?;
+    socket.bind(&address.into())
 }
 
 fn is_ours(service: &ResolvedService, tags: &[String]) -> bool {

@@ -187,8 +187,8 @@ pub(crate) enum Failure {
     #[error("the Consul API {error}: {remedy}", error = .0, remedy = .0.remedy("--consul", "--consul-bind"))]
     Consul(ListenError),
     /// A local network on which the program cannot search for members.
-    #[error("cannot search for members: {0}: choose another --discover or --bind, or use --leader HOST:PORT")]
-    Discovery(String),
+    #[error("cannot search for members: {why}: {remedy}")]
+    Discovery { why: String, remedy: &'static str },
     /// A founder's port that somebody else holds.
     #[error("cannot listen on {address}: {}", owner(*address, by.as_deref()))]
     PortTaken {
@@ -271,7 +271,11 @@ impl Failure {
             Self::Name { .. } | Self::Start(StartError::NameRefused { .. }) => 3,
             Self::Start(StartError::NotJoined { .. }) | Self::OtherInviter { .. } => 4,
             Self::Ticket(_) | Self::NotReached { .. } => 4,
-            Self::PortTaken { .. } | Self::Page(_) | Self::Consul(_) | Self::Discovery(_) | Self::Control { .. } => 5,
+            Self::PortTaken { .. }
+            | Self::Page(_)
+            | Self::Consul(_)
+            | Self::Discovery { .. }
+            | Self::Control { .. } => 5,
             Self::Start(StartError::Listen(_) | StartError::Gateway(_)) => 5,
             Self::Start(StartError::NotAllowed(_)) => 4,
             Self::Start(StartError::DataDir(_) | StartError::Roll(_)) | Self::Directory(_) => 6,

@@ -1,5 +1,6 @@
 //! Members that find each other on their network, without an address from a person.
 
+use std::net::UdpSocket;
 use std::process::Command;
 
 use mesh_tests::{Cluster, Launch, Network, Peer, Process};
@@ -114,6 +115,21 @@ fn where_multicast_is_blocked_a_founder_names_the_remedy() {
     let told = told(bob, "nobody answers");
     assert!(told.contains("multicast") && told.contains("--leader HOST:PORT"), "{told}");
     assert_eq!(bob.members().len(), 1);
+}
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
+fn a_port_that_another_program_has_to_itself_is_named() {
+    let Some(network) = Network::of(["alice"]) else { return };
+    let take_port = || {
+        network.enter("alice").unwrap();
+        UdpSocket::bind("0.0.0.0:5353").unwrap()
+    };
+    let _holder = std::thread::scope(|scope| scope.spawn(take_port).join().unwrap());
+    let mesh = Cluster::empty();
+    let outcome = searching(&network, &mesh, "alice").run();
+    assert_eq!(outcome.code, 5);
+    assert!(outcome.stderr.concat().contains("UDP port 5353"), "{:?}", outcome.stderr);
 }
 
 #[test]

@@ -60,6 +60,12 @@ fn is_private(directory: &Path) -> bool {
     fs::metadata(directory).is_ok_and(|found| found.mode() & 0o077 == 0)
 }
 
+/// Lets a UDP socket use a port beside those of other programs. macOS needs both options for that.
+pub(crate) fn share_port(socket: &socket2::Socket) -> io::Result<()> {
+    socket.set_reuse_address(true)?;
+    socket.set_reuse_port(true)
+}
+
 pub(crate) fn connect(path: &Path) -> io::Result<UnixStream> {
     UnixStream::connect(path)
 }

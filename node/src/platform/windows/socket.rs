@@ -34,6 +34,11 @@ pub(crate) fn is_own(_: &Path) -> bool {
     false
 }
 
+/// Lets a UDP socket use a port beside those of other programs.
+pub(crate) fn share_port(socket: &socket2::Socket) -> io::Result<()> {
+    socket.set_reuse_address(true)
+}
+
 pub(crate) fn connect(_: &Path) -> io::Result<UnixStream> {
     Err(io::Error::new(io::ErrorKind::Unsupported, NO_DIRECTORY))
 }
