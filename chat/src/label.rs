@@ -89,7 +89,7 @@ impl fmt::Display for RoomName {
 }
 
 /// Splits a labelled text into the name as it is written and the body, whether or not there is such a room.
-pub(crate) fn split(text: &str) -> Option<(&str, &str)> {
+pub fn split(text: &str) -> Option<(&str, &str)> {
     let (name, rest) = text.strip_prefix("[#")?.split_once(']')?;
     let body = rest.strip_prefix([' ', '\n'])?;
     is_name(name).then_some((name, body))

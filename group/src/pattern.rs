@@ -4,14 +4,12 @@
 //! `full`, and has a word that begins with `back`. Query and message are both split by [`Words`], so case and
 //! punctuation do not matter.
 //!
-//! An index of words can narrow a search down by [`Pattern::terms`]. Those say nothing about order or authors, so
-//! [`Pattern::matches`] decides about each message, whether it comes from the disk or from memory.
+//! An index can narrow a search down by [`Pattern::terms`] and [`Pattern::authors`]. Those say nothing about the order
+//! of words, so [`Pattern::matches`] decides about each message, whether it comes from the disk or from memory.
 
 use std::collections::BTreeSet;
 
 use crate::error::HistoryError;
-use crate::event::Message;
-use crate::filter::TextFilter;
 use crate::name::Name;
 use crate::words::Words;
 
@@ -25,7 +23,6 @@ pub struct Pattern {
     phrases: BTreeSet<Phrase>,
     /// The keys of names, one of which must be its author's. Empty for any author.
     authors: BTreeSet<String>,
-    filter: Option<TextFilter>,
 }
 
 /// Words that follow each other.
@@ -70,23 +67,28 @@ impl Pattern {
         Ok(pattern)
     }
 
-    /// Looks only among the messages that a filter picks, if there is one.
-    #[must_use]
-    pub fn within(self, filter: Option<TextFilter>) -> Self {
-        Self { filter, ..self }
-    }
-
-    /// Returns true if a message is found.
-    pub fn matches(&self, message: &Message) -> bool {
-        if self.filter.as_ref().is_some_and(|filter| !filter.accepts(&message.text)) {
+    /// Returns true if a text by this author is found.
+    pub fn matches(&self, author: &Name, text: &str) -> bool {
+        if !self.authors.is_empty() && !Self::keys_of_author(author.as_str()).any(|key| self.authors.contains(&key)) {
             return false;
         }
-        if !self.authors.is_empty() && !self.is_author(&message.from) {
-            return false;
-        }
-        let text = Words::of(&message.text);
+        let text = Words::of(text);
         let words: Vec<_> = text.iter().collect();
         self.phrases.iter().all(|phrase| words.windows(phrase.words.len()).any(|words| phrase.matches(words)))
+    }
+
+    /// Returns the keys under which `from:` finds an author. A mark in brackets at the end of a name, such as that of a
+    /// hook, need not be typed.
+    pub fn keys_of_author(name: &str) -> impl Iterator<Item = String> + use<> {
+        let key = Name::key_of(name);
+        let marked = key.strip_suffix(']').and_then(|key| key.rsplit_once('['));
+        let unmarked = marked.map(|(name, _)| name.to_owned());
+        std::iter::once(key).chain(unmarked)
+    }
+
+    /// Returns the keys of which an author must have one. There are none if any author will do.
+    pub fn authors(&self) -> &BTreeSet<String> {
+        &self.authors
     }
 
     /// Returns what an index of words can look up: each word, with true if it is a prefix.
@@ -109,13 +111,6 @@ impl Pattern {
             self.phrases.insert(Phrase { words: words.into_iter().map(str::to_owned).collect(), is_prefix });
         }
     }
-
-    /// A mark in brackets at the end of a name, such as that of a hook, need not be typed.
-    fn is_author(&self, name: &Name) -> bool {
-        let key = name.key();
-        let unmarked = key.strip_suffix(']').and_then(|key| key.rsplit_once('['));
-        self.authors.contains(&key) || unmarked.is_some_and(|(name, _)| self.authors.contains(name))
-    }
 }
 
 impl Phrase {
@@ -131,8 +126,6 @@ impl Phrase {
 
 #[cfg(test)]
 mod tests {
-    use overlay::PeerId;
-
     use super::*;
 
     const SAID: [(&str, &str); 4] = [
@@ -143,15 +136,8 @@ mod tests {
     ];
 
     fn found(pattern: &Pattern) -> Vec<usize> {
-        let message = |(from, text): (&str, &str)| Message {
-            id: format!("{}:0", uuid::Uuid::nil()).parse().unwrap(),
-            from: from.parse().unwrap(),
-            from_id: PeerId::new(uuid::Uuid::nil()),
-            text: text.into(),
-            sent_at: Default::default(),
-            earlier: false,
-        };
-        (0..SAID.len()).filter(|number| pattern.matches(&message(SAID[*number]))).collect()
+        let is_found = |(from, text): (&str, &str)| pattern.matches(&from.parse().unwrap(), text);
+        (0..SAID.len()).filter(|number| is_found(SAID[*number])).collect()
     }
 
     #[test]

@@ -1,11 +1,11 @@
 //! Offers the searches that need more than a list of words.
 //!
-//! A [`Pattern`] can also ask for the order of words, or for an author. A *handle* is a short name such as `%kqxvtr`,
+//! A [`Search`] can also ask for the order of words, an author or a room. A *handle* is a short name such as `%kqxvtr`,
 //! by which a person in a terminal can reply to a message that has no index yet. Either search may read much of the
 //! history. So they run on the thread that searches, and not on the one that serves the log to peers.
 
-use chat::MessageHandle;
-use group::{HistoryError, Page, Pattern};
+use chat::{MessageHandle, Search};
+use group::{HistoryError, Page};
 use history::{MessageId, Session};
 use rusqlite::Connection;
 use uuid::Uuid;
@@ -26,7 +26,7 @@ impl Patterns<'_> {
     /// The messages cannot be read, or too many requests wait.
     pub fn search<T, F>(
         self,
-        pattern: Pattern,
+        search: Search,
         before: u64,
         limit: usize,
         then: F,
@@ -35,7 +35,7 @@ impl Patterns<'_> {
         T: Send + 'static,
         F: FnOnce(Page) -> T + Send + 'static,
     {
-        self.0.ask(move |searcher| searcher.search(&pattern, before, limit).map(then))
+        self.0.ask(move |searcher| searcher.search(&search, before, limit).map(then))
     }
 
     /// Does what [`Store::search_stranded`](crate::Store::search_stranded) does for words.
@@ -45,10 +45,10 @@ impl Patterns<'_> {
     /// As for [`search`](Self::search).
     pub fn search_stranded(
         self,
-        pattern: Pattern,
+        search: Search,
         limit: usize,
     ) -> impl Future<Output = Result<Page, HistoryError>> + Send + use<> {
-        self.0.ask(move |searcher| stranded::search(&searcher.history, &pattern, limit))
+        self.0.ask(move |searcher| stranded::search(&searcher.history, &search, limit))
     }
 
     /// Returns the stored messages that have a handle, including those that a merge has displaced.

@@ -70,7 +70,6 @@ fn nearest(
     most: usize,
 ) -> rusqlite::Result<BTreeSet<i64>> {
     let [low, high] = [range.start, range.end].map(|index| i64::try_from(index).unwrap_or(i64::MAX));
-    let mut next_label = connection.prepare_cached(&next_label_sql())?;
     let mut with_label = connection.prepare_cached(&with_label_sql(end))?;
     let mut found = BTreeSet::new();
     // The empty label sorts first, and stands for the messages without one.
@@ -88,9 +87,14 @@ fn nearest(
                 };
             }
         }
-        next = next_label.query_row([label], |row| row.get(0)).optional()?;
+        next = label_after(connection, &label)?;
     }
     Ok(found)
+}
+
+/// Returns the next of the history's distinct labels, each with the character after it.
+pub(super) fn label_after(connection: &Connection, label: &str) -> rusqlite::Result<Option<String>> {
+    connection.prepare_cached(&next_label_sql())?.query_row([label], |row| row.get(0)).optional()
 }
 
 fn next_label_sql() -> String {

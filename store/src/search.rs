@@ -12,8 +12,11 @@
 //! The index must also lose the words of messages that expire or are erased. It keeps no texts, and has to be told
 //! which words to remove. So that happens first, while the history still has them.
 //!
-//! [`Words`] splits and folds the words, by the same rule for messages, search texts and searches in memory. SQLite
-//! gets only letters and digits of a person's input, each word in quotes, so it cannot mistake them for operators.
+//! [`group::Words`] splits and folds the words, by the same rule for messages, search texts and searches in memory.
+//! SQLite gets only letters and digits of a person's input, each word in quotes, so it cannot mistake them for
+//! operators. The module `tokens` adds rooms and authors.
+
+mod tokens;
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
@@ -22,8 +25,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use chat::Eraser;
-use group::{HistoryError, Page, Pattern, Words};
+use chat::{Eraser, Search};
+use group::{HistoryError, Page};
 use history::MessageId;
 use overlay::PeerId;
 use rusqlite::{Connection, OptionalExtension as _, params};
@@ -40,7 +43,7 @@ use super::unsigned::{self, Unsigned};
 use super::{displaced, schema};
 
 /// The version of the index. A change of the indexed data raises it, and the store then rebuilds older indexes.
-const VERSION: i64 = 3;
+const VERSION: i64 = 4;
 
 /// The most messages that one transaction indexes: enough for speed, and few enough not to delay the closing of the
 /// store.
@@ -84,8 +87,8 @@ pub(super) struct Searcher {
 
 impl Searcher {
     /// Returns the newest confirmed messages before a log index that match, at most `limit`.
-    pub(super) fn search(&mut self, pattern: &Pattern, before: u64, limit: usize) -> Result<Page, HistoryError> {
-        let query = Query { pattern, before: i64::try_from(before).unwrap_or(i64::MAX), limit };
+    pub(super) fn search(&mut self, search: &Search, before: u64, limit: usize) -> Result<Page, HistoryError> {
+        let query = Query { search, before: i64::try_from(before).unwrap_or(i64::MAX), limit };
         match self.search_words(&query) {
             Ok(page) => Ok(page),
             Err(Failure::History(error)) => self.damage.note(Err(error)),
@@ -198,11 +201,7 @@ impl Searcher {
         // One transaction covers both steps, so the search finds exactly the messages that were indexed.
         let history = self.history.transaction().map_err(|error| Failure::History(error.into()))?;
         update(index, &history, self.peer, &self.erasing, &self.ending)?;
-        if query.pattern.terms().is_empty() {
-            scan(&history, query).map_err(Failure::History)
-        } else {
-            find(index, &history, query)
-        }
+        find(index, &history, query)
     }
 }
 
@@ -216,7 +215,7 @@ enum Failure {
 
 /// A query to the index.
 struct Query<'a> {
-    pattern: &'a Pattern,
+    search: &'a Search,
     /// The log index before which messages must stand.
     before: i64,
     limit: usize,
@@ -311,8 +310,8 @@ fn update_chunk(
     erasing: &BTreeSet<MessageId>,
 ) -> Result<u64, Failure> {
     let unread = |error: rusqlite::Error| Failure::History(error.into());
-    let sql = "SELECT idx, text, session, number FROM entries WHERE idx > ? AND idx <= ? AND session IS NOT NULL
-               ORDER BY idx LIMIT ?";
+    let sql = "SELECT idx, text, session, number, from_name FROM entries
+               WHERE idx > ? AND idx <= ? AND session IS NOT NULL ORDER BY idx LIMIT ?";
     let mut statement = history.prepare_cached(sql).map_err(unread)?;
     let mut rows = statement.query([numbers.start, numbers.end, CHUNK as u64].map(Unsigned)).map_err(unread)?;
     let transaction = index.transaction().map_err(Failure::Index)?;
@@ -321,6 +320,7 @@ fn update_chunk(
     while let Some(row) = rows.next().map_err(unread)? {
         let number = columns::index(row).map_err(Failure::History)?.number();
         let text: String = row.get(1).map_err(unread)?;
+        let author: String = row.get(4).map_err(unread)?;
         let session = displaced::session(row.get(2).map_err(unread)?);
         let id = MessageId { session, number: unsigned::column(row, 3).map_err(unread)? };
         if erasing.contains(&id) {
@@ -328,7 +328,7 @@ fn update_chunk(
         } else {
             let mut add =
                 transaction.prepare_cached("INSERT INTO words (rowid, said) VALUES (?, ?)").map_err(Failure::Index)?;
-            add.execute(params![Unsigned(number), tokens(&text)]).map_err(Failure::Index)?;
+            add.execute(params![Unsigned(number), tokens::of_message(&author, &text)]).map_err(Failure::Index)?;
         }
         taken += 1;
         // The query has reached its limit, so the range may have more messages.
@@ -380,15 +380,18 @@ fn erase(index: &mut Connection, history: &Connection, peer: PeerId, plan: &Plan
 /// Removes the words of the messages after one index up to another. The table keeps no text, so it must be told each
 /// message's words.
 fn remove_lines(index: &Connection, history: &Connection, after: u64, last: u64) -> rusqlite::Result<()> {
-    let mut lines =
-        history.prepare_cached("SELECT idx, text FROM entries WHERE idx > ? AND idx <= ? AND session IS NOT NULL")?;
+    let mut lines = history.prepare_cached(
+        "SELECT idx, text, from_name FROM entries WHERE idx > ? AND idx <= ? AND session IS NOT NULL",
+    )?;
     let mut is_erased = index.prepare_cached("SELECT 1 FROM erased WHERE idx = ?")?;
     let mut remove = index.prepare_cached("INSERT INTO words (words, rowid, said) VALUES ('delete', ?, ?)")?;
     let mut rows = lines.query([after, last].map(Unsigned))?;
     while let Some(row) = rows.next()? {
         let number: i64 = row.get(0)?;
         if !is_erased.exists([number])? {
-            remove.execute(params![number, tokens(&row.get::<_, String>(1)?)])?;
+            let text: String = row.get(1)?;
+            let author: String = row.get(2)?;
+            remove.execute(params![number, tokens::of_message(&author, &text)])?;
         }
     }
     Ok(())
@@ -413,15 +416,9 @@ fn edition(history: &Connection) -> columns::Result<u64> {
     Ok(archive::edition(history, columns::log(history)?.bounds)?)
 }
 
-fn tokens(text: &str) -> String {
-    Words::of(text).iter().collect::<Vec<_>>().join(" ")
-}
-
-/// Looks at the messages that have all the pattern's words, the newest first. The index knows neither their order nor
-/// authors.
+/// Looks at the messages that the index selects, the newest first. It does not know the order of their words.
 fn find(index: &Connection, history: &Connection, query: &Query<'_>) -> Result<Page, Failure> {
-    let term = |(word, is_prefix)| format!("\"{word}\"{}", if is_prefix { "*" } else { "" });
-    let terms: Vec<_> = query.pattern.terms().into_iter().map(term).collect();
+    let question = tokens::question(query.search, history).map_err(|error| Failure::History(error.into()))?;
     let sql = "SELECT rowid FROM words WHERE words MATCH ? AND rowid < ? ORDER BY rowid DESC";
     let mut statement = index.prepare_cached(sql).map_err(Failure::Index)?;
     let mut answer = Answer { limit: query.limit, ..Answer::default() };
@@ -429,28 +426,10 @@ fn find(index: &Connection, history: &Connection, query: &Query<'_>) -> Result<P
         let mut statement = history.prepare_cached(&format!("SELECT {ENTRY} FROM entries WHERE idx = ?"))?;
         statement.query([number])?.next()?.map_or(Ok(true), |row| query.offer(row, &mut answer))
     };
-    let numbers = statement.query_map(params![terms.join(" "), query.before], |row| row.get(0));
+    let numbers = statement.query_map(params![question, query.before], |row| row.get(0));
     for number in numbers.map_err(Failure::Index)? {
         let number = number.map_err(Failure::Index)?;
         let has_room = take(number).map_err(Failure::History)?;
-        if !has_room {
-            break;
-        }
-    }
-    answer.page.lines.reverse();
-    Ok(answer.page)
-}
-
-/// Looks at all confirmed messages, the newest first, for a pattern without words.
-fn scan(history: &Connection, query: &Query<'_>) -> columns::Result<Page> {
-    let sql =
-        format!("SELECT {ENTRY} FROM entries WHERE session IS NOT NULL AND idx < ? AND idx <= ? ORDER BY idx DESC");
-    let mut statement = history.prepare_cached(&sql)?;
-    let decided = columns::log(history)?.bounds.decided;
-    let mut rows = statement.query(params![query.before, Unsigned(decided)])?;
-    let mut answer = Answer { limit: query.limit, ..Answer::default() };
-    while let Some(row) = rows.next()? {
-        let has_room = query.offer(row, &mut answer)?;
         if !has_room {
             break;
         }
@@ -463,7 +442,7 @@ impl Query<'_> {
     /// Adds a row to the answer if it matches. Returns false once the answer is full.
     fn offer(&self, row: &rusqlite::Row<'_>, answer: &mut Answer) -> columns::Result<bool> {
         let row = columns::entry(row)?;
-        let is_match = row.line.as_ref().is_some_and(|message| self.pattern.matches(message));
+        let is_match = row.line.as_ref().is_some_and(|message| self.search.matches(message));
         if !is_match {
             return Ok(true);
         }

@@ -17,7 +17,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
 use async_channel::Receiver;
-use chat::{Annotation, ArchivePage};
+use chat::{Annotation, ArchivePage, Scope, Search};
 use futures::FutureExt as _;
 use group::fitness::DiskSample;
 use group::service::{InitialConfig, Level};
@@ -357,7 +357,7 @@ impl Store {
         text: String,
         limit: usize,
     ) -> impl Future<Output = Result<Page, HistoryError>> + Send + use<> {
-        self.searcher.ask(move |searcher| stranded::search(&searcher.history, &Pattern::words(&text)?, limit))
+        self.searcher.ask(move |searcher| stranded::search(&searcher.history, &search_for_words(&text)?, limit))
     }
 
     /// Returns the searches by pattern.
@@ -455,7 +455,7 @@ impl Store {
         T: Send + 'static,
         F: FnOnce(Page) -> T + Send + 'static,
     {
-        self.searcher.ask(move |searcher| searcher.search(&Pattern::words(&text)?, before, limit).map(then))
+        self.searcher.ask(move |searcher| searcher.search(&search_for_words(&text)?, before, limit).map(then))
     }
 
     /// Writes the batches in the queue and releases the directory. If the disk is full, the remaining batches are lost;
@@ -473,4 +473,9 @@ impl Drop for Store {
         self.ending.store(true, Ordering::Relaxed);
         self.queue.close();
     }
+}
+
+/// Returns a search of the whole history that knows no rooms.
+fn search_for_words(text: &str) -> Result<Search, HistoryError> {
+    Ok(Search { pattern: Pattern::words(text)?, scope: Scope::default() })
 }

@@ -5,7 +5,8 @@
 //! them, a search at her member should still find it. The search index covers only the log, so this module scans the
 //! table instead.
 
-use group::{HistoryError, Line, Message, Name, Page, Pattern, Timestamp};
+use chat::Search;
+use group::{HistoryError, Line, Message, Name, Page, Timestamp};
 use history::MessageId;
 use overlay::PeerId;
 use rusqlite::{Connection, OptionalExtension as _, Result};
@@ -18,7 +19,7 @@ use super::unsigned;
 pub(super) const COLUMNS: &str = "session, number, sent_at, from_id, from_name, text";
 
 /// Returns the newest stranded messages that match, the oldest first.
-pub(super) fn search(connection: &Connection, pattern: &Pattern, limit: usize) -> Result<Page, HistoryError> {
+pub(super) fn search(connection: &Connection, search: &Search, limit: usize) -> Result<Page, HistoryError> {
     let scan = || -> Result<Page> {
         let mut statement =
             connection.prepare(&format!("SELECT {COLUMNS} FROM former ORDER BY sent_at DESC, idx DESC"))?;
@@ -29,7 +30,7 @@ pub(super) fn search(connection: &Connection, pattern: &Pattern, limit: usize) -
             && let Some(row) = rows.next()?
         {
             let line = line(row)?;
-            if pattern.matches(&line.message) {
+            if search.matches(&line.message) {
                 bytes += line.message.text.len();
                 page.more = page.lines.len() >= limit.min(MAX_ROWS) || bytes > MAX_ANSWER_BYTES;
                 if !page.more {

@@ -8,6 +8,7 @@ mod expiry;
 mod facts;
 mod losing;
 mod model;
+mod narrowing;
 mod opening;
 mod process;
 mod reading;
@@ -54,9 +55,13 @@ fn said(place: u64, text: &str) -> Arc<Entry<PeerId>> {
     said_with(message_id(place), Timestamp::from_millis(1_769_860_800_042 + place), text)
 }
 
-/// Creates an entry with a message as earlier versions wrote it: the body begins with the author.
 fn said_with(id: MessageId, sent_at: Timestamp, text: &str) -> Arc<Entry<PeerId>> {
-    let body = overlay::encode(&(0_u32, peer(), "ann", sent_at, text)).unwrap().into();
+    said_by("ann", id, sent_at, text)
+}
+
+/// Creates an entry with a message as earlier versions wrote it: the body begins with the author.
+fn said_by(from: &str, id: MessageId, sent_at: Timestamp, text: &str) -> Arc<Entry<PeerId>> {
+    let body = overlay::encode(&(0_u32, peer(), from, sent_at, text)).unwrap().into();
     Arc::new(Entry::Record(LogRecord { id, lamport: 8, after: None, heads: Vec::new(), body, author: None }))
 }
 

@@ -6,6 +6,7 @@
 //! - `handle` gives a message a short name that people can type.
 //! - `mentioned` keeps an edit from counting as a second mention.
 //! - `rooms` has the list of rooms, and `topic` the topic of the chat.
+//! - `search` says in which rooms a read looks, and which part of a text a search sees.
 
 pub(crate) mod edits;
 pub(crate) mod erasure;
@@ -14,4 +15,5 @@ pub(crate) mod mentioned;
 pub(crate) mod remains;
 pub(crate) mod retractions;
 pub(crate) mod rooms;
+pub(crate) mod search;
 pub(crate) mod topic;

@@ -9,12 +9,12 @@
 use std::time::Instant;
 
 use async_channel::WeakSender;
-use chat::Capacity;
 use chat::output::FileDescription;
+use chat::{Capacity, Scope};
 use futures::FutureExt;
 use futures::channel::oneshot;
 use futures::future::{BoxFuture, ready};
-use group::{Ended, Entry, Fence, HistoryError, Lease, Line, Now, TextFilter};
+use group::{Ended, Entry, Fence, HistoryError, Lease, Line, Now};
 use history::{Index, MessageId};
 use member::Member;
 use transport::runtime;
@@ -128,10 +128,10 @@ impl Context<'_> {
 
     /// Looks up a page of messages, hidden ones included. The caller waits for the disk or the search, and the driver
     /// does not.
-    pub(crate) fn lines(&self, query: Query, room: Option<TextFilter>) -> Lookup {
+    pub(crate) fn lines(&self, query: Query, scope: &Scope) -> Lookup {
         let group = self.member.group();
-        let by_index = |query| lookups::by_index(query, room.clone(), self.outputs.storage.as_ref(), group);
-        unconfirmed::page(query, room.clone(), by_index, group, self.now.wall)
+        let by_index = |query| lookups::by_index(query, scope.clone(), self.outputs.storage.as_ref(), group);
+        unconfirmed::page(query, scope.clone(), by_index, group, self.now.wall)
     }
 
     /// Sends the caller up to `most` of the application's own entries in the history, beginning at the index `from`.

@@ -7,9 +7,10 @@
 //! Pages are found by the log indexes of confirmed messages. The module `unconfirmed` adds the messages that have none
 //! yet.
 
+use chat::{Scope, Search};
 use futures::FutureExt;
 use futures::future::ready;
-use group::{Group, HistoryError, HistoryQuery, Pattern, TextFilter};
+use group::{Group, HistoryError, HistoryQuery, Pattern};
 use history::Index;
 use store::Shortage;
 use transport::runtime;
@@ -18,23 +19,23 @@ use super::unconfirmed::Lookup;
 use crate::messaging::query::Query;
 use crate::storage::{Storage, rooms};
 
-/// Looks up a page of messages, in one chat room if `room` is given. A search finds only confirmed messages, and the id
+/// Looks up a page of messages within a scope. A search finds only confirmed messages, and the id
 /// in [`Query::Beyond`] is ignored.
-pub(super) fn by_index(query: Query, room: Option<TextFilter>, storage: Option<&Storage>, group: &Group) -> Lookup {
+pub(super) fn by_index(query: Query, scope: Scope, storage: Option<&Storage>, group: &Group) -> Lookup {
     let store = storage.map(|storage| storage.archive().0);
-    // `rooms::page` takes every query about a room except a search, which has the room as a part of its pattern.
-    if let Some(room) = &room
+    // `rooms::page` takes every query about a room except a search, which narrows its own results.
+    if let Some(room) = scope.filter()
         && let Some(page) = rooms::page(&query, room, store, group)
     {
         return page;
     }
     match storage {
-        Some(storage) => storage.archive().lines(query, room, group),
-        None => in_memory(query, room, group),
+        Some(storage) => storage.archive().lines(query, scope, group),
+        None => in_memory(query, scope, group),
     }
 }
 
-fn in_memory(query: Query, room: Option<TextFilter>, group: &Group) -> Lookup {
+fn in_memory(query: Query, scope: Scope, group: &Group) -> Lookup {
     match query {
         Query::Last(most) => ready(group.lines(&HistoryQuery::Last(most))).boxed(),
         Query::From(from, most) => ready(group.lines(&HistoryQuery::From(from, most))).boxed(),
@@ -42,9 +43,9 @@ fn in_memory(query: Query, room: Option<TextFilter>, group: &Group) -> Lookup {
             let (_, page) = group.lines_before(before, most);
             ready(Ok(page)).boxed()
         }
-        Query::Search(words, most, before) => search(Pattern::words(&words), room, most, before, group),
-        Query::Matching(query, most, before) => search(Pattern::parse(&query), room, most, before, group),
-        Query::Beyond(_, query) => in_memory(*query, room, group),
+        Query::Search(words, most, before) => search(Pattern::words(&words), scope, most, before, group),
+        Query::Matching(query, most, before) => search(Pattern::parse(&query), scope, most, before, group),
+        Query::Beyond(_, query) => in_memory(*query, scope, group),
     }
 }
 
@@ -52,7 +53,7 @@ fn in_memory(query: Query, room: Option<TextFilter>, group: &Group) -> Lookup {
 /// of its own.
 fn search(
     pattern: Result<Pattern, HistoryError>,
-    room: Option<TextFilter>,
+    scope: Scope,
     most: usize,
     before: Option<Index>,
     group: &Group,
@@ -61,6 +62,9 @@ fn search(
     if let Some(before) = before {
         searchable = searchable.before(before);
     }
-    let found = runtime::spawn_blocking(move || Ok(searchable.find(&pattern?.within(room), most)));
+    let found = runtime::spawn_blocking(move || {
+        let search = Search { pattern: pattern?, scope };
+        Ok(searchable.find(|message| search.matches(message), most))
+    });
     async move { found.await.unwrap_or_else(|_| Err(HistoryError::Short(Shortage::Threads.to_string()))) }.boxed()
 }

@@ -9,9 +9,10 @@
 
 use std::collections::BTreeSet;
 
+use chat::{Scope, Search};
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
-use group::{Group, HistoryError, Line, Page, Pattern, TextFilter, Timestamp};
+use group::{Group, HistoryError, Line, Page, Pattern, Timestamp};
 use history::MessageId;
 use store::Shortage;
 use transport::runtime;
@@ -29,10 +30,10 @@ struct Parts {
     pool: Option<Vec<Line>>,
 }
 
-/// Answers a query with the help of `by_index`, which reads the confirmed history. `room` selects one chat room.
+/// Answers a query with the help of `by_index`, which reads the confirmed history.
 pub(super) fn page(
     query: Query,
-    room: Option<TextFilter>,
+    scope: Scope,
     by_index: impl FnOnce(Query) -> Lookup,
     group: &Group,
     now: Timestamp,
@@ -43,7 +44,7 @@ pub(super) fn page(
     async move {
         let confirmed = confirmed.await?;
         // A search looks at every message of the pool, so it runs on a thread of its own.
-        let joined = runtime::spawn_blocking(move || join(query.base(), room, confirmed, pool));
+        let joined = runtime::spawn_blocking(move || join(query.base(), &scope, confirmed, pool));
         joined.await.map_err(|_| HistoryError::Short(Shortage::Threads.to_string()))?
     }
     .boxed()
@@ -89,17 +90,18 @@ fn split_beyond(id: MessageId, query: &Query, group: &Group) -> Parts {
     }
 }
 
-/// Completes a page of the confirmed history with those messages of the pool that match the query and the room.
-fn join(query: &Query, room: Option<TextFilter>, confirmed: Page, pool: Vec<Line>) -> Result<Page, HistoryError> {
+/// Completes a page of the confirmed history with those messages of the pool that match the query and the scope.
+fn join(query: &Query, scope: &Scope, confirmed: Page, pool: Vec<Line>) -> Result<Page, HistoryError> {
     let pattern = match query {
         Query::Search(words, ..) => Some(Pattern::words(words)?),
         Query::Matching(query, ..) => Some(Pattern::parse(query)?),
         _ => None,
     };
-    let wanted = pool
-        .into_iter()
-        .filter(|line| room.as_ref().is_none_or(|room| room.accepts(&line.message.text)))
-        .filter(|line| pattern.as_ref().is_none_or(|pattern| pattern.matches(&line.message)));
+    let search = pattern.map(|pattern| Search { pattern, scope: scope.clone() });
+    let wanted = pool.into_iter().filter(|line| match &search {
+        Some(search) => search.matches(&line.message),
+        None => scope.contains(&line.message.text),
+    });
     Ok(match query {
         Query::From(_, most) => first_of(confirmed, wanted, *most),
         _ => last_of(confirmed, wanted.collect(), query.most()),

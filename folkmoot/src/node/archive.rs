@@ -23,7 +23,7 @@ use std::time::Duration;
 
 use chat::file::Attachment;
 use chat::holdback::{FACTS_TIMEOUT, FILL_TIMEOUT};
-use chat::{Annotation, FileId, Stage};
+use chat::{Annotation, FileId, Scope, Stage};
 use futures::future::{OptionFuture, select};
 use group::{Ended, HistoryError, Line, TextFilter, Timestamp};
 use history::{Index, MessageId};
@@ -100,19 +100,19 @@ impl Archive<'_> {
     /// A search has no word, the disk cannot return the messages, or the member has left. [`HistoryError::Short`] says
     /// to try again: the member does not know the retractions yet, or is still fetching the messages.
     pub async fn posts(self, query: Query) -> Result<Posts, HistoryError> {
-        self.posts_in(None, query).await
+        self.await_facts().await?;
+        self.posts_in(&Scope::all(self.0.rooms().known()), query).await
     }
 
-    /// Like [`posts`](Self::posts), for the messages of one room if there is a filter.
-    pub(super) async fn posts_in(self, room: Option<TextFilter>, query: Query) -> Result<Posts, HistoryError> {
-        self.await_facts().await?;
-        let mut page = self.read(room.clone(), &query).await?;
+    /// Like [`posts`](Self::posts), for the messages of a scope. The caller has waited for the facts.
+    pub(super) async fn posts_in(self, scope: &Scope, query: Query) -> Result<Posts, HistoryError> {
+        let mut page = self.read(scope, &query).await?;
         // Somebody who looks at the latest messages wants them at once. But a program that goes through the history
         // would skip the missing ones for good unless it looked at `incomplete`.
         if page.incomplete && !query.is_for_latest() {
             let is_over = self.await_filling().await?;
             // Even a part of the hole may be enough for this page.
-            page = self.read(room, &query).await?;
+            page = self.read(scope, &query).await?;
             if page.incomplete && !is_over {
                 return Err(still_catching_up());
             }
@@ -124,8 +124,8 @@ impl Archive<'_> {
     }
 
     /// Returns a page of the messages that the member has at present.
-    async fn read(self, room: Option<TextFilter>, query: &Query) -> Result<Posts, HistoryError> {
-        let mut page = self.fill_page(room.clone(), query.clone()).await?;
+    async fn read(self, scope: &Scope, query: &Query) -> Result<Posts, HistoryError> {
+        let mut page = self.fill_page(scope, query.clone()).await?;
         let is_search = matches!(query.base(), Query::Search(..) | Query::Matching(..));
         // After a search, `more` invites the caller to continue before the first result's index, so it needs one.
         if is_search && page.more && self.begins_unconfirmed(&page).await? {
@@ -136,7 +136,7 @@ impl Archive<'_> {
             let wants_only_latest = query.most() == 1;
             if !pages_by_id
                 && !wants_only_latest
-                && let Some(longer) = self.reach_confirmed(room, query).await?
+                && let Some(longer) = self.reach_confirmed(scope, query).await?
             {
                 page = longer;
             }
@@ -157,11 +157,11 @@ impl Archive<'_> {
     ///
     /// Such a page is longer than the caller asked for. But it is the only one from which both ways of paging find
     /// everything: by index, which skips unconfirmed messages, and by the id of the first result.
-    async fn reach_confirmed(self, room: Option<TextFilter>, query: &Query) -> Result<Option<Posts>, HistoryError> {
+    async fn reach_confirmed(self, scope: &Scope, query: &Query) -> Result<Option<Posts>, HistoryError> {
         let mut most = query.most();
         while let Some(longer) = most.max(1).checked_mul(4) {
             most = longer;
-            let mut page = self.fill_page(room.clone(), query.ending_at(None, most)).await?;
+            let mut page = self.fill_page(scope, query.ending_at(None, most)).await?;
             if let Some(latest_confirmed) = page.posts.iter().rposition(|post| post.line.index.is_some()) {
                 // The messages may have been confirmed meanwhile, and then the page has its usual length.
                 let start = latest_confirmed.min(page.posts.len().saturating_sub(query.most()));
@@ -177,7 +177,7 @@ impl Archive<'_> {
     }
 
     /// Reads on past hidden messages until a page is full, and marks it as incomplete if a hole may affect it.
-    async fn fill_page(self, room: Option<TextFilter>, mut query: Query) -> Result<Posts, HistoryError> {
+    async fn fill_page(self, scope: &Scope, mut query: Query) -> Result<Posts, HistoryError> {
         let most = query.most();
         let goes_forward = matches!(query.base(), Query::From(..));
         let mut posts = Vec::new();
@@ -185,9 +185,9 @@ impl Archive<'_> {
         let direction = asked.direction();
         let mut holes = Vec::new();
         loop {
-            let room = room.clone();
+            let scope = scope.clone();
             // The holes are read in the same step as the page, because one may be filled before the next.
-            let step = |cx: Context<'_>| (cx.lines(asked, room), cx.member.holes().all(cx.now.instant));
+            let step = move |cx: Context<'_>| (cx.lines(asked, &scope), cx.member.holes().all(cx.now.instant));
             let (page, holes_at_step) = self.0.call(step).await?;
             let page = page.await?;
             holes.extend(holes_at_step);
@@ -268,7 +268,7 @@ impl Archive<'_> {
                 return Err(still_catching_up());
             }
         }
-        let page = self.0.call(move |cx| cx.lines(Query::From(index, 1), None)).await?.await?;
+        let page = self.0.call(move |cx| cx.lines(Query::From(index, 1), &Scope::default())).await?.await?;
         match page.lines.first().filter(|line| line.index == Some(index)) {
             Some(line) => self.find(line.message.id).await,
             None => Ok(None),

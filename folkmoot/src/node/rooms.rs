@@ -8,7 +8,7 @@
 
 use std::sync::{Arc, PoisonError};
 
-use chat::{Room, RoomChange, RoomError, RoomList};
+use chat::{Room, RoomChange, RoomError, RoomList, Scope};
 use group::Name;
 
 use super::Node;
@@ -111,7 +111,7 @@ impl Rooms<'_> {
     ///
     /// Those of [`Archive::posts`](crate::Archive::posts), or there is no such room.
     pub async fn posts(self, name: &str, query: Query) -> Result<Posts, RoomError> {
-        Ok(self.0.archive().posts_in(Some(self.current().await?.filter(name)?), query).await?)
+        Ok(self.0.archive().posts_in(&Scope::room(self.current().await?, name)?, query).await?)
     }
 
     /// Does what [`Archive::files`](crate::Archive::files) does for the files that were sent to one room.

@@ -15,9 +15,10 @@
 //! Each method takes what it needs from memory at once, and returns a future that borrows nothing. So the caller waits
 //! for the disk, and the member's event loop does not. The module `pages` joins the two parts.
 
+use chat::{Scope, Search};
 use futures::FutureExt as _;
 use futures::future::{BoxFuture, ready};
-use group::{Group, HistoryError, HistoryQuery, Line, Page, Pattern, TextFilter, Timestamp, own_entry};
+use group::{Group, HistoryError, HistoryQuery, Line, Page, Pattern, Timestamp, own_entry};
 use history::{Entry, Index, MessageId};
 use overlay::PeerId;
 use store::Store;
@@ -30,12 +31,12 @@ use crate::messaging::query::Query;
 pub(crate) struct Archive<'a>(pub(crate) &'a Store);
 
 impl Archive<'_> {
-    /// Returns a page of chat messages. Only a search uses `filter`, which selects a room. Other queries about one room
-    /// go to `rooms::page`.
+    /// Returns a page of chat messages. Only a search uses `scope`. Other queries about one room go to
+    /// `rooms::page`.
     pub(crate) fn lines(
         self,
         query: Query,
-        filter: Option<TextFilter>,
+        scope: Scope,
         group: &Group,
     ) -> BoxFuture<'static, Result<Page, HistoryError>> {
         match query {
@@ -54,10 +55,10 @@ impl Archive<'_> {
                 let (memory, last) = group.lines_before(before, most);
                 join(HistoryQuery::Last(most), memory, last, older)
             }
-            Query::Search(words, most, before) => self.search(Pattern::words(&words), filter, most, before, group),
-            Query::Matching(query, most, before) => self.search(Pattern::parse(&query), filter, most, before, group),
+            Query::Search(words, most, before) => self.search(Pattern::words(&words), scope, most, before, group),
+            Query::Matching(query, most, before) => self.search(Pattern::parse(&query), scope, most, before, group),
             // The caller has dealt with the message beyond which the query continues, so only the inner query is left.
-            Query::Beyond(_, query) => self.lines(*query, filter, group),
+            Query::Beyond(_, query) => self.lines(*query, scope, group),
         }
     }
 
@@ -98,13 +99,13 @@ impl Archive<'_> {
     fn search(
         self,
         pattern: Result<Pattern, HistoryError>,
-        filter: Option<TextFilter>,
+        scope: Scope,
         most: usize,
         before: Option<Index>,
         group: &Group,
     ) -> BoxFuture<'static, Result<Page, HistoryError>> {
-        let pattern = match pattern {
-            Ok(pattern) => pattern.within(filter),
+        let search = match pattern {
+            Ok(pattern) => Search { pattern, scope },
             Err(invalid) => return ready(Err(invalid)).boxed(),
         };
         let mut recent = group.searchable();
@@ -114,10 +115,11 @@ impl Archive<'_> {
         // A merge can leave messages on this disk that are not in the history. These *stranded* messages have no index
         // by which a later page could reach them, so they come with the first page.
         let has_stranded = before.is_none() && self.0.displaced().1.stranded > 0;
-        let stranded = has_stranded.then(|| self.0.patterns().search_stranded(pattern.clone(), most));
+        let stranded = has_stranded.then(|| self.0.patterns().search_stranded(search.clone(), most));
         let end = before.map_or(u64::MAX, Index::number).min(recent.first());
-        let found = self.0.patterns().search(pattern.clone(), end, most.max(1), move |older| {
-            pages::page(&HistoryQuery::Last(most), recent.first(), recent.find(&pattern, most), older)
+        let found = self.0.patterns().search(search.clone(), end, most.max(1), move |older| {
+            let latest = recent.find(|message| search.matches(message), most);
+            pages::page(&HistoryQuery::Last(most), recent.first(), latest, older)
         });
         async move {
             let found = found.await?;

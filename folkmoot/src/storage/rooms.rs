@@ -15,7 +15,7 @@ use super::pages;
 use crate::messaging::query::Query;
 
 /// Returns the page that `query` asks for, of the messages that `filter` accepts. Returns `None` for a search, which
-/// takes its filter as a part of its pattern.
+/// narrows its own results.
 pub(crate) fn page(
     query: &Query,
     filter: &TextFilter,

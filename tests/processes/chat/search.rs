@@ -38,3 +38,24 @@ fn a_query_has_phrases_prefixes_and_authors_on_disk_and_in_memory_and_words_have
         }
     }
 }
+
+#[test]
+fn a_search_matches_the_text_of_a_message_and_not_the_name_of_its_room() {
+    let mut mesh = Cluster::durable(&["alice"]);
+    mesh.start(mesh.diskless("bob")).ready();
+    let alice = mesh.peer("alice");
+    assert!(alice.ask(json!({"do": "room", "new": "inc-checkout"})).is("reply"));
+    mesh.peer("bob").wait("the room", |event| event.is("room"));
+    // The last only looks like a message in a room.
+    let said = ["[#inc-checkout] step one is done", "checkout needs a bigger pool", "[#checkout-12] filed"];
+    for text in said {
+        let id = alice.say(text);
+        mesh.peers().iter().for_each(|peer| _ = place_of(peer, &id));
+    }
+    for peer in mesh.peers() {
+        let found = |question| peer.ask(question)["entries"].as_array().unwrap().clone();
+        let anywhere = found(json!({"do": "search", "query": "checkout"}));
+        assert_eq!(anywhere.iter().map(|entry| &entry["text"]).collect::<Vec<_>>(), said[1..]);
+        assert_eq!(found(json!({"do": "search", "query": "step", "room": "inc-checkout"})).len(), 1);
+    }
+}

@@ -280,12 +280,13 @@ impl Searchable {
     ///
     /// The text has no word, or too many.
     pub fn search(&self, wanted_text: &str, last: usize) -> Result<Page, HistoryError> {
-        Ok(self.find(&Pattern::words(wanted_text)?, last))
+        let pattern = Pattern::words(wanted_text)?;
+        Ok(self.find(|message| pattern.matches(&message.from, &message.text), last))
     }
 
-    /// Returns the last messages that match a pattern, at most `last`.
-    pub fn find(&self, pattern: &Pattern, last: usize) -> Page {
-        last_page(self.messages_from(Index::FIRST).filter(|line| pattern.matches(&line.message)), last)
+    /// Returns the last messages that are wanted, at most `last`.
+    pub fn find(&self, is_wanted: impl Fn(&event::Message) -> bool, last: usize) -> Page {
+        last_page(self.messages_from(Index::FIRST).filter(|line| is_wanted(&line.message)), last)
     }
 
     /// Returns the chat messages from an index on. Each is decoded only when it is read.
