@@ -250,9 +250,19 @@ impl Archive<'_> {
     /// message. A caller would take `None` as final.
     #[doc(hidden)]
     pub async fn find_if_current(self, id: MessageId) -> Result<Option<Post>, HistoryError> {
+        self.if_current(self.find(id)).await
+    }
+
+    /// Runs a lookup by id or handle, and fails if it finds nothing while the member may still be fetching the message.
+    /// An id does not say where its message stands, so any hole may have it.
+    #[doc(hidden)]
+    pub async fn if_current<T>(
+        self,
+        lookup: impl Future<Output = Result<Option<T>, HistoryError>>,
+    ) -> Result<Option<T>, HistoryError> {
         // This is asked first, because the message may arrive between the search and the question.
         let was_catching_up = self.is_catching_up().await;
-        match self.find(id).await? {
+        match lookup.await? {
             None if was_catching_up => Err(still_catching_up()),
             found => Ok(found),
         }

@@ -83,7 +83,7 @@ pub enum PostError {
     /// The guest has used up their share.
     #[error(transparent)]
     Full(#[from] Full),
-    /// The message could not be looked up.
+    /// The message could not be looked up, or the member is still catching up and may yet get it.
     #[error(transparent)]
     History(#[from] HistoryError),
     /// The reply cannot be sent, or the member has left.
@@ -158,9 +158,7 @@ impl<'a> Speaker<'a> {
     pub async fn compose(self, body: &str) -> Result<(String, Option<MessageId>), PostError> {
         text::check(body).map_err(SayError::from)?;
         let target = match self.reply_to {
-            Some(id) => {
-                Some(self.node.archive().find_latest(id).await?.ok_or(PostError::Unknown(id))?.post.line.message)
-            }
+            Some(id) => Some(self.find_target(id).await?.post.line.message),
             None => None,
         };
         let replied_to = target.as_ref().map(|target| target.text.as_str());
@@ -197,11 +195,13 @@ impl<'a> Speaker<'a> {
     ///
     /// See [`EditError`].
     pub async fn edit(self, id: MessageId, text: &str) -> Result<(MessageId, Vec<Name>), EditError> {
-        let Some(post) = self.node.archive().find(id).await? else {
-            // A private message is not in the history, and its author should not be told that it is unknown.
-            let is_private = self.sent_privately().await.is_ok_and(|sent| sent.contains_key(&id));
-            return Err(if is_private { EditError::Private } else { EditError::Unknown(id) });
-        };
+        let found = self.node.archive().find_if_current(id).await;
+        // A private message is not in the history, and its author should not be told that it is unknown or yet to come.
+        let is_found = matches!(found, Ok(Some(_)));
+        if !is_found && self.sent_privately().await.is_ok_and(|sent| sent.contains_key(&id)) {
+            return Err(EditError::Private);
+        }
+        let post = found?.ok_or(EditError::Unknown(id))?;
         let author = self.id();
         let text = text.to_owned();
         let asked = self.node.ask_member(move |member, request, now| {
@@ -235,8 +235,7 @@ impl<'a> Speaker<'a> {
     /// down what members can.
     #[doc(hidden)]
     pub async fn retract_as(self, speaker: Person, id: MessageId) -> Result<Vec<Name>, PostError> {
-        let Found { post, hidden, is_by_user } =
-            self.node.archive().find_latest(id).await?.ok_or(PostError::Unknown(id))?;
+        let Found { post, hidden, is_by_user } = self.find_target(id).await?;
         let message = post.line.message;
         let id = message.id;
         let is_member = speaker == Person::of(self.node.id());
@@ -403,7 +402,7 @@ impl<'a> Speaker<'a> {
     /// that.
     #[doc(hidden)]
     pub async fn find_subject(self, id: MessageId) -> Result<Post, PostError> {
-        let find = |id| async move { self.node.archive().find(id).await?.ok_or(PostError::Unknown(id)) };
+        let find = |id| async move { self.node.archive().find_if_current(id).await?.ok_or(PostError::Unknown(id)) };
         let post = find(id).await?;
         match post.parts().reaction.and(post.annotation.reply_to) {
             Some(target) => find(target).await,
@@ -424,6 +423,12 @@ impl<'a> Speaker<'a> {
     async fn send_reaction(self, id: MessageId, reaction: &Reaction) -> Result<MessageId, PostError> {
         let target = self.find_subject(id).await?.line.message.id;
         self.in_room(None).replying_to(target).say(&reaction.text()).await
+    }
+
+    /// Returns the latest version of the message that a reply or a retraction names, even if it is hidden.
+    async fn find_target(self, id: MessageId) -> Result<Found, PostError> {
+        let archive = self.node.archive();
+        archive.if_current(archive.find_latest(id)).await?.ok_or(PostError::Unknown(id))
     }
 
     fn annotation(self) -> Annotation {

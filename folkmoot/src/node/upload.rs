@@ -72,7 +72,8 @@ impl Stored {
         files.check(size)?;
         let mut replied_to = None;
         if let Some(id) = reply_to {
-            let line = node.archive().find_as_sent(id).await.ok().flatten().ok_or(FileError::UnknownReply(id))?;
+            let archive = node.archive();
+            let line = archive.if_current(archive.find_as_sent(id)).await?.ok_or(FileError::UnknownReply(id))?;
             replied_to = Some(line.message.text);
         }
         let rooms = if room.is_some() { node.rooms().current().await? } else { node.rooms().known() };

@@ -237,7 +237,11 @@ impl From<EditError> for CommandError {
 
 impl From<FileError> for CommandError {
     fn from(error: FileError) -> Self {
-        if let FileError::Say(error) = error { error.into() } else { Self::File(error) }
+        match error {
+            FileError::Say(error) => error.into(),
+            FileError::History(error) => error.into(),
+            error => Self::File(error),
+        }
     }
 }
 

@@ -17,10 +17,14 @@ const MAX_CANDIDATES: usize = 10;
 /// Returns the latest version of the only message with a handle. A retracted message makes a handle ambiguous too,
 /// because it may still be on the person's screen.
 pub(super) async fn resolve(handle: MessageHandle, node: &Node) -> Result<MessageId, CommandError> {
-    let found = node.archive().with_handle(handle).await?;
+    let lookup = async {
+        let found = node.archive().with_handle(handle).await?;
+        Ok(if found.is_empty() { None } else { Some(found) })
+    };
+    let found = node.archive().if_current(lookup).await?.unwrap_or_default();
     let problem = match found[..] {
         [] => format!("there is no message {handle}: give a handle or number that `history` or `search` shows"),
-        [only] => match node.archive().find(only).await? {
+        [only] => match node.archive().find_if_current(only).await? {
             Some(post) => return Ok(post.line.message.id),
             None => format!("the message {handle} was retracted"),
         },

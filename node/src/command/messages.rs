@@ -72,7 +72,8 @@ pub(super) async fn send(speaker: Speaker<'_>, path: PathBuf) -> Outcome {
 /// Returns messages of one room, or of all.
 pub(super) async fn posts(node: &Node, room: Option<&str>, query: Query) -> Result<Posts, CommandError> {
     if let Query::Beyond(id, _) = query {
-        node.archive().find_as_sent(id).await?.ok_or(PostError::Unknown(id))?;
+        let archive = node.archive();
+        archive.if_current(archive.find_as_sent(id)).await?.ok_or(PostError::Unknown(id))?;
     }
     Ok(match room {
         Some(room) => node.rooms().posts(room, query).await?,

@@ -98,6 +98,31 @@ fn a_terminal_says_that_its_search_may_lack_messages() {
     cy.until_shows(WARNING);
 }
 
+#[test]
+fn a_message_in_the_hole_is_not_called_unknown() {
+    let (mesh, link) = returning_member();
+    let cy = mesh.peer("cy");
+    let id = mesh.peer("ana").ask(json!({"do": "search", "words": "door"}))["entries"][0]["id"].clone();
+    for question in [
+        json!({"do": "history", "message": id}),
+        json!({"do": "history", "before_id": id}),
+        json!({"do": "say", "text": "which door?", "reply_to": id}),
+        json!({"do": "react", "message": id, "with": "+1"}),
+        json!({"do": "ack", "message": id}),
+        json!({"do": "edit", "message": id, "text": "never mind"}),
+        json!({"do": "retract", "message": id}),
+        json!({"do": "retract", "message": "%bcdfgh"}),
+    ] {
+        assert_eq!(cy.ask(question.clone())["code"], "busy", "{question}");
+    }
+
+    link.widen();
+    eventually("the hole is filled", || {
+        cy.ask(json!({"do": "retract", "message": "%bcdfgh"}))["code"] == "unknown_message"
+    });
+    assert!(cy.ask(json!({"do": "say", "text": "which door?", "reply_to": id})).is("reply"));
+}
+
 /// Returns a group in which cy has been away while ana wrote a backlog.
 fn group_with_backlog() -> (Cluster, ThinLink) {
     let link = ThinLink::open();

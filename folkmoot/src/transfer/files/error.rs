@@ -9,7 +9,7 @@ use std::path::PathBuf;
 
 use chat::file::{MAX_FILE_BYTES, size};
 use chat::{FileId, Full};
-use group::{Ended, SayError};
+use group::{Ended, HistoryError, SayError};
 use history::MessageId;
 use overlay::wording::{DATA_DIR, FILE_QUOTA};
 use thiserror::Error;
@@ -73,6 +73,9 @@ pub enum FileError {
     /// Its room is unknown or archived.
     #[error(transparent)]
     Room(#[from] chat::RoomError),
+    /// The message that it replies to could not be looked up, or the member is still catching up and may yet get it.
+    #[error(transparent)]
+    History(#[from] HistoryError),
 }
 
 impl From<Ended> for FileError {
