@@ -350,7 +350,9 @@ impl Archive<'_> {
 
     /// Returns the ids of all files that this member holds or has heard of, so that a person can give the start of one.
     #[doc(hidden)]
-    pub async fn file_ids(self) -> Result<BTreeSet<FileId>, Ended> {
+    pub async fn file_ids(self) -> Result<BTreeSet<FileId>, HistoryError> {
+        // A newcomer would otherwise call every file unknown.
+        self.await_facts().await?;
         let mut ids: BTreeSet<_> = self.0.call(|cx| cx.member.chat().files().collect()).await?;
         ids.extend(self.0.shared.files.list().into_iter().map(|(id, _)| id));
         Ok(ids)

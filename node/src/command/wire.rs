@@ -216,7 +216,16 @@ pub(crate) struct Progress {
     pub(crate) total: u64,
 }
 
-/// The reply to `download`, and part of every other reply that follows chunks.
+/// The reply to `download`.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Downloaded {
+    /// The file's whole id. Version 0.1.6 leaves it out.
+    pub(crate) id: Option<String>,
+    #[serde(flatten)]
+    pub(crate) transferred: Transferred,
+}
+
+/// The part that all replies have which follow chunks.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Transferred {
     pub(crate) size: u64,

@@ -21,7 +21,7 @@ use futures::{AsyncBufRead, AsyncBufReadExt as _, StreamExt as _};
 use transport::runtime;
 
 use crate::command::json::{Object, Wishes, answer, failure, outcome};
-use crate::command::wire::{BackedUp, Chunk, Kind, Progress, Transferred};
+use crate::command::wire::{BackedUp, Chunk, Downloaded, Kind, Progress, Transferred};
 use crate::command::{CommandError, Reply, Streamed, backup, resolve_file};
 
 /// The longest silence within an upload. The member writes only a few files at a time, so a stalled upload would keep
@@ -91,7 +91,7 @@ pub(super) fn begin(command: Streamed, wishes: Wishes, node: &Node) -> (Transfer
 }
 
 /// Sends a shared file from `offset` on. `given` is the client's way of naming the file, such as a short id.
-async fn download(node: &Node, given: &str, offset: u64, pieces: &Sender<Piece>) -> Result<Transferred, CommandError> {
+async fn download(node: &Node, given: &str, offset: u64, pieces: &Sender<Piece>) -> Result<Downloaded, CommandError> {
     let file = resolve_file(node, given).await?;
     // A new host has no record of the files that expired before it came. Its backup may ask for thousands of them, and
     // must not search for each in vain.
@@ -113,7 +113,7 @@ async fn download(node: &Node, given: &str, offset: u64, pieces: &Sender<Piece>)
     while let Some(chunk) = download.next().await {
         let _ = pieces.send(Piece::Chunk(chunk?, size)).await;
     }
-    Ok(Transferred { size })
+    Ok(Downloaded { id: Some(file.to_string()), transferred: Transferred { size } })
 }
 
 /// Makes a backup of the data directory, where the member keeps its history (the replicated log), in a temporary file,

@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use super::answer::Answer;
 use super::find::find;
 use super::member::Member;
-use super::{fetch, file_ids, pages, people, piped, rooms, send};
+use super::{fetch, pages, people, piped, rooms, send};
 use crate::command::doctor::Verdicts;
 use crate::command::paging::USUAL_LINES;
 use crate::command::text::alerts::STILL_UNTAKEN;
@@ -63,10 +63,6 @@ pub(crate) fn ask(Asking { target, json, question }: Asking) -> Result<u8, Failu
             fields["do"] = json!(name);
             fields["shown"] = json!(!json);
             let mut member = find(&target)?;
-            if let Some(given) = fields["file"].as_str() {
-                let whole = file_ids::complete(&mut member, given, json)?;
-                fields["file"] = json!(whole);
-            }
             // A paging command may take half a minute to fail.
             if name == "person" && fields.get("test").is_some() {
                 handling.wait = Wait::AtLength;

@@ -17,13 +17,12 @@ use folkmoot::{FileError, FileId};
 use serde_json::json;
 
 use super::answer::Answer;
-use super::file_ids;
 use super::find::find;
 use super::member::Member;
-use super::streams::{self, REFERENCE};
+use super::streams;
 use super::writeback::Writeback;
 use crate::command::json::answer;
-use crate::command::wire::{Fetched, Kind, Transferred};
+use crate::command::wire::{Downloaded, Fetched, Kind, Transferred};
 use crate::process::exit::Failure;
 use crate::settings::place::Target;
 use crate::stdio::stdout;
@@ -31,17 +30,27 @@ use crate::stdio::stdout;
 pub(super) fn run(target: &Target, file: &str, output: &Path, json: bool) -> Result<(), Failure> {
     let is_stdout = streams::means_stdout(output, json)?;
     let mut member = find(target)?.for_transfer()?;
-    let file = file_ids::complete(&mut member, file, json)?;
-    let answer = match file.trim().parse() {
-        Ok(id) if is_stdout => download(&mut member, id, 0, streams::to_stdout)?,
-        Ok(id) => save(&mut member, id, output)?,
-        // The member says what is wrong with the id.
-        Err(_) => member.ask(&json!({ "do": "fetch", "file": file.trim(), "output": "", "ref": REFERENCE }))?,
-    };
+    let id = whole_id(&mut member, file.trim(), json)?;
+    let answer =
+        if is_stdout { download(&mut member, id, 0, streams::to_stdout)? } else { save(&mut member, id, output)? };
     if json {
         stdout::print(&answer.line)?;
     }
     Ok(answer.check()?)
+}
+
+/// Returns the id that a person means by its first digits. A download is verified and resumed by the whole one.
+fn whole_id(member: &mut Member, given: &str, json: bool) -> Result<FileId, Failure> {
+    if let Ok(whole) = given.parse() {
+        return Ok(whole);
+    }
+    // The member completes the id, or says what is wrong with it. From this offset on there are no bytes to send.
+    let answer = download(member, given, u64::MAX, |_| Ok(()))?;
+    answer.require(json)?;
+    let Downloaded { id, .. } = answer.reply()?;
+    let whole = id.and_then(|id| id.parse().ok());
+    whole
+        .ok_or_else(|| Failure::Arguments("this member does not complete ids: give the whole id, or upgrade it".into()))
 }
 
 /// Saves a file, and returns the answer that the member's own `fetch` would give.
@@ -100,7 +109,7 @@ fn stream(member: &mut Member, id: FileId, path: &Path) -> Result<Answer, Failur
 
 pub(super) fn download(
     member: &mut Member,
-    id: FileId,
+    id: impl ToString,
     offset: u64,
     write: impl FnMut(&[u8]) -> Result<(), Failure>,
 ) -> Result<Answer, Failure> {

@@ -2,8 +2,7 @@
 //!
 //! - `ask` gives a simple command such as `folkmoot status`. `find` chooses the member, `member` and `connection` talk
 //!   to it, and `answer` holds its reply.
-//! - `people` and `rooms` check arguments first, `piped` reads a message from stdin, and `file_ids` completes short
-//!   ids.
+//! - `people` and `rooms` check arguments first, and `piped` reads a message from stdin.
 //! - `pages` prints `history` and `search`, and `export` writes the chat as a document. `cursor` reads a history to its
 //!   end.
 //! - `send`, `fetch`, `backup` and `restore` move files, with the help of `streams`, `progress` and `writeback`.
@@ -19,7 +18,6 @@ mod connection;
 mod cursor;
 mod export;
 mod fetch;
-mod file_ids;
 mod find;
 mod hold;
 pub(crate) mod init;

@@ -100,7 +100,6 @@ pub(super) fn shown(
     if !io::stdout().is_terminal() {
         return Ok(format(entries, more).to_string());
     }
-    // A file's whole id spares `folkmoot fetch` a search of the history.
     let has_folded =
         history::condense(&mut entries, &[], View { folds_alerts, ids: Ids::Whole, wording: Wording::ForScripts });
     let has_colours = allows_colours() && env::var_os("TERM").is_some_and(|term| term != "dumb");

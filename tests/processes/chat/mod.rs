@@ -3,6 +3,7 @@
 mod archive;
 mod calls;
 mod catching_up;
+mod costs;
 mod erasure;
 mod exporting;
 mod files;

@@ -1,0 +1,81 @@
+//! A command with a small answer does not read the rest of the history.
+
+#![cfg(test)]
+
+use std::io::{self, BufRead as _, BufReader, Write as _};
+use std::net::Shutdown;
+use std::os::unix::net::{UnixListener, UnixStream};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::{fs, thread};
+
+use mesh_tests::places::place_of;
+use mesh_tests::{Cluster, Peer};
+use serde_json::json;
+
+/// The text of the messages that no answer needs.
+const FILLER: &str = "filler";
+
+#[test]
+fn the_first_digits_of_a_files_id_are_completed_without_the_history() {
+    let mesh = Cluster::durable(&["alice"]);
+    let id = send(&mesh, "hello");
+    fill(mesh.peer("alice"), 3);
+    let fillers = tap(&mesh, "alice");
+    assert_eq!(mesh.output("tap", &["fetch", &id[..8], "--output", "-"]), "hello");
+    let refused = mesh.run("tap", &["fetch", "00000000", "--output", "copy", "--json"]);
+    assert!(refused.code != 0 && refused.stdout.concat().contains("unknown_file"), "{refused:?}");
+    mesh.output("tap", &["discard", &id[..8]]);
+    assert_eq!(fillers.load(Ordering::SeqCst), 0);
+}
+
+/// Shares a file through alice, and returns its id.
+fn send(mesh: &Cluster, content: &str) -> String {
+    fs::write(mesh.path("note"), content).unwrap();
+    let sent = mesh.peer("alice").ask(json!({"do": "send", "path": mesh.path("note")}));
+    sent["file"]["id"].as_str().unwrap().into()
+}
+
+fn fill(peer: &Peer, count: usize) {
+    for number in 1..count {
+        peer.tell(json!({"do": "say", "text": FILLER}));
+        // Waiting now and then keeps the member's queue of commands short.
+        if number % 250 == 0 {
+            peer.ask(json!({"do": "status"}));
+        }
+    }
+    place_of(peer, &peer.say(FILLER));
+}
+
+/// Offers a member's control socket under the name `tap`, and counts the fillers that shell commands get through it.
+fn tap(mesh: &Cluster, member: &str) -> Arc<AtomicUsize> {
+    let listener = UnixListener::bind(mesh.home().socket("tap")).unwrap();
+    let socket = mesh.home().socket(member);
+    let fillers = Arc::<AtomicUsize>::default();
+    let counted = fillers.clone();
+    thread::spawn(move || {
+        for shell in listener.incoming().flatten() {
+            let member = UnixStream::connect(&socket).unwrap();
+            let mut questions = shell.try_clone().unwrap();
+            let mut to_member = member.try_clone().unwrap();
+            thread::spawn(move || {
+                let _ = io::copy(&mut questions, &mut to_member);
+                to_member.shutdown(Shutdown::Both)
+            });
+            let counted = counted.clone();
+            thread::spawn(move || pass_answers(member, shell, &counted));
+        }
+    });
+    fillers
+}
+
+fn pass_answers(member: UnixStream, mut shell: UnixStream, fillers: &AtomicUsize) -> io::Result<()> {
+    let mut answers = BufReader::new(member);
+    let mut line = String::new();
+    while answers.read_line(&mut line)? > 0 {
+        fillers.fetch_add(line.matches(FILLER).count(), Ordering::SeqCst);
+        shell.write_all(line.as_bytes())?;
+        line.clear();
+    }
+    Ok(())
+}
