@@ -53,6 +53,18 @@ impl Messages<'_> {
         self.0.ask(move |reader| reader.damage.note(find(&reader.connection, id)))
     }
 
+    /// Returns those of some messages that are stored.
+    ///
+    /// # Errors
+    ///
+    /// The log cannot be read, or too many requests wait.
+    pub fn find_all(
+        self,
+        ids: BTreeSet<MessageId>,
+    ) -> impl Future<Output = Result<BTreeMap<MessageId, Line>, HistoryError>> + Send + use<> {
+        self.0.ask(move |reader| reader.damage.note(find_all(&mut reader.connection, ids)))
+    }
+
     /// Returns the latest message of each author.
     pub fn authors(self) -> impl Future<Output = Result<Vec<StoredAuthor>, HistoryError>> + Send + use<> {
         // The audit finds any damage. A start must not fail for the sake of a name.
@@ -112,6 +124,18 @@ fn find(connection: &Connection, id: MessageId) -> columns::Result<Option<(Line,
     }
     // A message that a merge has cut from the log is still on this disk, but has no index.
     Ok(stranded::find(connection, id)?.map(|line| (line, false)))
+}
+
+fn find_all(connection: &mut Connection, ids: BTreeSet<MessageId>) -> columns::Result<BTreeMap<MessageId, Line>> {
+    // Outside a transaction, each lookup would take and release the database's locks.
+    let connection = connection.transaction()?;
+    let mut found = BTreeMap::new();
+    for id in ids {
+        if let Some((line, _)) = find(&connection, id)? {
+            found.insert(id, line);
+        }
+    }
+    Ok(found)
 }
 
 /// Returns true if the log has a message or an envelope with this id.

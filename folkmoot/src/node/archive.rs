@@ -14,18 +14,19 @@
 //! All this runs on the caller's task. Each `call` is one short step on the member's event loop, so the history may
 //! change between two of them.
 
-use std::cmp::Reverse;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::path::PathBuf;
 use std::pin::pin;
+use std::slice;
 use std::time::Duration;
 
 use chat::file::Attachment;
 use chat::holdback::{FACTS_TIMEOUT, FILL_TIMEOUT};
 use chat::{Annotation, FileId, Scope, Stage};
-use futures::future::{OptionFuture, select};
-use group::{Ended, HistoryError, Line, TextFilter, Timestamp};
+use futures::FutureExt as _;
+use futures::future::{OptionFuture, ready, select};
+use group::{Ended, HistoryError, Line, Timestamp};
 use history::{Index, MessageId};
 use member::Member;
 use transport::runtime;
@@ -44,32 +45,6 @@ const MAX_STRIDE: usize = 1000;
 /// The history of one member, with replies and files: see [`Node::archive`].
 #[derive(Clone, Copy, Debug)]
 pub struct Archive<'a>(pub(super) &'a Node);
-
-/// What takes a member's space for files.
-#[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
-pub struct FileSpace {
-    /// The bytes that count against the quota.
-    pub used: u64,
-    /// The quota.
-    pub quota: u64,
-    /// The largest files, the largest first.
-    pub files: Vec<HeldFile>,
-    /// True if the member holds more than these.
-    pub more: bool,
-}
-
-/// A file that a member holds.
-#[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
-pub struct HeldFile {
-    /// Its address.
-    pub id: FileId,
-    /// Its size in bytes.
-    pub size: u64,
-    /// The messages that bring it, as far as the member has them. It goes once all are retracted.
-    pub posts: Vec<Post>,
-}
 
 /// A message, whether or not readers get it.
 pub(super) struct Found {
@@ -117,9 +92,7 @@ impl Archive<'_> {
                 return Err(still_catching_up());
             }
         }
-        for post in &mut page.posts {
-            self.add_original(post).await?;
-        }
+        self.add_originals(&mut page.posts).await?;
         Ok(page)
     }
 
@@ -242,7 +215,7 @@ impl Archive<'_> {
         self.await_facts().await?;
         let found = self.find_latest(id).await?.filter(|found| found.hidden != Some(Hidden::Retracted));
         let Some(Found { mut post, .. }) = found else { return Ok(None) };
-        self.add_original(&mut post).await?;
+        self.add_originals(slice::from_mut(&mut post)).await?;
         Ok(Some(post))
     }
 
@@ -310,42 +283,6 @@ impl Archive<'_> {
             Some(gap_start) => found.min(gap_start.max(from)),
             None => found,
         })
-    }
-
-    /// Returns what takes this member's space for files: at most so many of them, each with its messages.
-    ///
-    /// # Errors
-    ///
-    /// Those of [`posts`](Self::posts).
-    pub async fn files(self, most: usize) -> Result<FileSpace, HistoryError> {
-        self.files_in(None, most).await
-    }
-
-    /// Like [`files`](Self::files), for the files that were sent to one room if there is a filter.
-    pub(super) async fn files_in(self, room: Option<TextFilter>, most: usize) -> Result<FileSpace, HistoryError> {
-        self.await_facts().await?;
-        let (used, quota) = self.0.shared.files.usage();
-        let mut held = self.0.shared.files.list();
-        held.sort_by_key(|(_, size)| Reverse(*size));
-        let mut space = FileSpace { used, quota, files: Vec::new(), more: false };
-        for (id, size) in held {
-            let mut posts = Vec::new();
-            for message in self.0.call(move |cx| cx.member.chat().bringers(id)).await? {
-                posts.extend(self.find_any(message).await?.filter(|it| it.hidden.is_none()).map(|found| found.post));
-            }
-            if let Some(room) = &room {
-                posts.retain(|post| room.accepts(&post.line.message.text));
-                if posts.is_empty() {
-                    continue;
-                }
-            }
-            space.more = space.files.len() == most;
-            if space.more {
-                break;
-            }
-            space.files.push(HeldFile { id, size, posts });
-        }
-        Ok(space)
     }
 
     /// Returns the ids of all files that this member holds or has heard of, so that a person can give the start of one.
@@ -476,10 +413,27 @@ impl Archive<'_> {
         self.find_any(id).await
     }
 
-    /// Notes where the first version of an edited message stood.
-    async fn add_original(self, post: &mut Post) -> Result<(), HistoryError> {
-        if let Some(id) = post.annotation.replaces.first() {
-            let line = self.find_as_sent(*id).await?;
+    /// Does what [`find_as_sent`](Self::find_as_sent) does for many messages at once, and returns those that it finds.
+    pub(super) async fn find_all_as_sent(
+        self,
+        ids: BTreeSet<MessageId>,
+    ) -> Result<BTreeMap<MessageId, Line>, HistoryError> {
+        if ids.is_empty() {
+            return Ok(BTreeMap::new());
+        }
+        let look = move |cx: Context<'_>| match &cx.outputs.storage {
+            Some(storage) => storage.archive().find_all(ids, cx.member.group()),
+            None => ready(Ok(cx.member.group().find_all_recent(&ids, usize::MAX))).boxed(),
+        };
+        self.0.call(look).await?.await
+    }
+
+    /// Notes where the first versions of edited messages stood.
+    async fn add_originals(self, posts: &mut [Post]) -> Result<(), HistoryError> {
+        let ids = posts.iter().filter_map(|post| post.annotation.replaces.first()).copied().collect();
+        let originals = self.find_all_as_sent(ids).await?;
+        for post in posts {
+            let line = post.annotation.replaces.first().and_then(|id| originals.get(id));
             post.original = line.map(|line| Original { index: line.index, sent_at: line.message.sent_at });
         }
         Ok(())

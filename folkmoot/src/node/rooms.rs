@@ -12,7 +12,7 @@ use chat::{Room, RoomChange, RoomError, RoomList, Scope};
 use group::Name;
 
 use super::Node;
-use super::archive::FileSpace;
+use super::file_space::FileSpace;
 use crate::messaging::query::{Posts, Query};
 
 /// The rooms of a group, through one member: see [`Node::rooms`]. [`Speaker::in_room`](crate::Speaker::in_room) writes
@@ -120,7 +120,7 @@ impl Rooms<'_> {
     ///
     /// Those of [`posts`](Self::posts).
     pub async fn files(self, name: &str, most: usize) -> Result<FileSpace, RoomError> {
-        Ok(self.0.archive().files_in(Some(self.current().await?.filter(name)?), most).await?)
+        Ok(self.0.archive().files_in(&Scope::room(self.current().await?, name)?, most).await?)
     }
 
     /// Returns the rooms once this member has its peers' facts, so that a newcomer calls none of them unknown.

@@ -15,6 +15,8 @@
 //! Each method takes what it needs from memory at once, and returns a future that borrows nothing. So the caller waits
 //! for the disk, and the member's event loop does not. The module `pages` joins the two parts.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use chat::{Scope, Search};
 use futures::FutureExt as _;
 use futures::future::{BoxFuture, ready};
@@ -68,15 +70,36 @@ impl Archive<'_> {
         id: MessageId,
         group: &Group,
     ) -> BoxFuture<'static, Result<Option<(Line, bool)>, HistoryError>> {
-        // Memory is searched only for what the disk may lack. That is usually what lies between the lengths that the
-        // group and the disk know as confirmed. But after a merge of two histories, a write that is under way may
-        // replace any of the entries on disk, so during a write all of memory is searched.
-        let is_writing = self.0.oldest_unwritten().is_some();
-        let unwritten = if is_writing { u64::MAX } else { group.confirmed().abs_diff(self.0.displaced().0) };
-        match group.find_recent(id, usize::try_from(unwritten).unwrap_or(usize::MAX)) {
+        match group.find_recent(id, self.unwritten_batches(group)) {
             Some(found) => ready(Ok(Some(found))).boxed(),
             None => self.0.messages().find(id).boxed(),
         }
+    }
+
+    /// Looks up many messages with one request to the disk, and returns those that it finds.
+    pub(crate) fn find_all(
+        self,
+        mut ids: BTreeSet<MessageId>,
+        group: &Group,
+    ) -> BoxFuture<'static, Result<BTreeMap<MessageId, Line>, HistoryError>> {
+        let mut found = group.find_all_recent(&ids, self.unwritten_batches(group));
+        ids.retain(|id| !found.contains_key(id));
+        let stored = self.0.messages().find_all(ids);
+        async move {
+            found.extend(stored.await?);
+            Ok(found)
+        }
+        .boxed()
+    }
+
+    /// Returns how many of the latest batches a lookup must search in memory, because the disk may lack them.
+    fn unwritten_batches(self, group: &Group) -> usize {
+        // That is usually what lies between the lengths that the group and the disk know as confirmed. But after a
+        // merge of two histories, a write that is under way may replace any of the entries on disk, so during a write
+        // all of memory is searched.
+        let is_writing = self.0.oldest_unwritten().is_some();
+        let unwritten = if is_writing { u64::MAX } else { group.confirmed().abs_diff(self.0.displaced().0) };
+        usize::try_from(unwritten).unwrap_or(usize::MAX)
     }
 
     /// Returns an index from `from` on, up to which no message was sent at or after `time`. A reader who wants the

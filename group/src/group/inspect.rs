@@ -17,7 +17,7 @@
 //! so](Group::believes_to_lead). A [fence](Group::fence) needs a quorum, and lets a database refuse an earlier leader.
 //! A [lease](Group::lease) is the permission to work, and expires unless a quorum keeps renewing it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
 use election::{Epoch, Rank};
@@ -364,6 +364,15 @@ impl Group {
     /// user wrote the message.
     pub fn find_recent(&self, id: MessageId, batches: usize) -> Option<(crate::reply::Line, bool)> {
         self.lookup().find(id, batches)
+    }
+
+    /// Like [`find_recent`](Self::find_recent), for many messages at about the cost of one.
+    pub fn find_all_recent(
+        &self,
+        ids: &BTreeSet<MessageId>,
+        batches: usize,
+    ) -> BTreeMap<MessageId, crate::reply::Line> {
+        self.lookup().find_all(ids, batches)
     }
 
     /// Returns programs' own entries from an index on, at most `most` of them.

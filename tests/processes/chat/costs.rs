@@ -29,6 +29,31 @@ fn the_first_digits_of_a_files_id_are_completed_without_the_history() {
     assert_eq!(fillers.load(Ordering::SeqCst), 0);
 }
 
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
+fn the_messages_of_many_files_are_read_from_the_disk_together() {
+    const FILES: usize = 40;
+    let mesh = Cluster::durable(&["alice"]);
+    let alice = mesh.peer("alice");
+    for number in 0..FILES {
+        send(&mesh, &number.to_string());
+    }
+    fill(alice, 1);
+    let before = waits_of_reader(alice);
+    let listed = alice.ask(json!({"do": "files", "room": "main"}));
+    assert_eq!(listed["files"].as_array().unwrap().len(), FILES);
+    let requests = waits_of_reader(alice) - before;
+    assert!(requests < FILES / 2, "{requests}");
+}
+
+/// Returns how often the thread that reads a member's disk has waited, as it does after each request.
+fn waits_of_reader(peer: &Peer) -> usize {
+    let threads = fs::read_dir(format!("/proc/{}/task", peer.process().pid())).unwrap();
+    let mut statuses = threads.filter_map(|thread| fs::read_to_string(thread.ok()?.path().join("status")).ok());
+    let status = statuses.find(|status| status.contains("store-read")).unwrap();
+    status.lines().find_map(|line| line.strip_prefix("voluntary_ctxt_switches:")).unwrap().trim().parse().unwrap()
+}
+
 /// Shares a file through alice, and returns its id.
 fn send(mesh: &Cluster, content: &str) -> String {
     fs::write(mesh.path("note"), content).unwrap();

@@ -18,14 +18,14 @@
 //! each index of a log belongs, so two logs have the same entry at an index if their lineages *agree* there. Besides
 //! chat, the log has votes and the like, and the entries that programs append for their own use.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use history::{Batch, History, Index, Log, LogRecord, MessageId, Pool};
 use overlay::PeerId;
 
 use super::hole::Hole;
-use super::listing::{first_page, indexed_reversible, last_page, line_of, message_of};
+use super::listing::{first_page, indexed, indexed_reversible, last_page, line_of, message_of};
 use super::recent::{Prefix, Recent};
 use crate::body::own_entry;
 use crate::error::HistoryError;
@@ -149,6 +149,27 @@ impl<'a> Lookup<'a> {
 
         let is_from_user = record.author.is_some_and(|author| author.is_user());
         Some((line_of(index, &record)?, is_from_user))
+    }
+
+    /// Looks for many messages where [`find`](Self::find) does, in one pass over the log.
+    pub(crate) fn find_all(self, ids: &BTreeSet<MessageId>, batches: usize) -> BTreeMap<MessageId, Line> {
+        let has_any = |batch: &Batch| batch.ids().any(|id| ids.contains(&id));
+        let mut found = BTreeMap::new();
+        for (first, batch) in self.log.records().rev().take(batches).filter(|(_, batch)| has_any(batch)) {
+            for (index, record) in indexed(first, batch).filter(|(_, record)| ids.contains(&record.id)) {
+                if let Some(line) = line_of(Some(index), &record) {
+                    found.entry(record.id).or_insert(line);
+                }
+            }
+        }
+        for id in ids {
+            if !found.contains_key(id)
+                && let Some((outside_log, _)) = self.find(*id, 0)
+            {
+                found.insert(*id, outside_log);
+            }
+        }
+        found
     }
 
     /// Returns the entries that programs have appended, from an index on and at most `most`. If that index has left
