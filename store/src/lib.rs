@@ -38,8 +38,8 @@
 //!   log, and `commit` applies them. The answer is an `event`.
 //! - **The form on disk:** `schema` has the tables and the settings of the database, and `columns` the checksums. `row`
 //!   encodes entries and `snapshot` snapshots. `records` keeps the chat's records, and `state` an application's state.
-//! - **Reading:** `reader` reads ranges of the log. `messages` and `rooms` look up messages, and `search` has the index
-//!   of their words.
+//! - **Reading:** `reader` reads ranges of the log. `messages`, `rooms` and `periods` look up messages, and `search` has
+//!   the index of their words.
 //! - **Entries that leave the log:** `archive` keeps those before another member's snapshot, and `displaced` those
 //!   whose history gave way to another. `retention` deletes old ones, with `replaced` for those of earlier versions.
 //! - **Erasing:** `erasure` replaces the rows of retracted messages, in the steps of `erasing`. `scrub`, `slack` and
@@ -82,6 +82,7 @@ mod observers;
 mod open;
 mod origin;
 mod patterns;
+mod periods;
 pub mod platform;
 mod quarantine;
 mod queue;
@@ -122,6 +123,7 @@ pub use self::event::Event;
 pub use self::messages::Messages;
 pub use self::open::Found;
 pub use self::patterns::Patterns;
+pub use self::periods::Skip;
 pub use self::queue::Refused;
 pub use self::retention::{Expired, Keep};
 pub use self::rooms::End;

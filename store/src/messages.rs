@@ -15,14 +15,14 @@ use chat::{Annotation, StoredAuthor};
 use group::service::RecordedRun;
 use group::{HistoryError, Line, Message, Page, TextFilter, Timestamp, layer};
 use history::{Entry, Index, MessageId};
-use rusqlite::{Connection, OptionalExtension as _, params};
+use rusqlite::{Connection, params};
 
 use super::columns::{self, ENTRY};
+use super::periods::{self, Skip};
 use super::reader::Reader;
 use super::rooms::{self, End};
 use super::row::Row;
 use super::stranded;
-use super::unsigned::{self, Unsigned};
 use super::worker::Worker;
 
 /// The condition that the SQL index `annotations` serves. An annotation has no columns for its id, so the parameter is
@@ -88,17 +88,17 @@ impl Messages<'_> {
         self.0.ask(move |reader| reader.damage.note(rooms::page(&mut reader.connection, &filter, range, end, limit)))
     }
 
-    /// Returns an index from `from` on, up to which no message was sent at or after a time.
+    /// Finds where the messages of a period go on from an index.
     ///
     /// # Errors
     ///
     /// The log cannot be read, or too many requests wait.
     pub fn skip_to(
         self,
-        time: Timestamp,
+        period: Range<Timestamp>,
         from: Index,
-    ) -> impl Future<Output = Result<Index, HistoryError>> + Send + use<> {
-        self.0.ask(move |reader| reader.damage.note(skip_to(&mut reader.connection, time, from)))
+    ) -> impl Future<Output = Result<Skip, HistoryError>> + Send + use<> {
+        self.0.ask(move |reader| reader.damage.note(periods::skip_to(&mut reader.connection, &period, from)))
     }
 
     /// Adds the texts of their keys to runs that lack them, as far as the stored log has those.
@@ -173,27 +173,6 @@ fn authors(connection: &Connection) -> columns::Result<Vec<StoredAuthor>> {
 
 fn is_by_user(row: &Row) -> bool {
     matches!(row.decode().as_deref(), Ok(Entry::Record(record)) if record.author.is_some_and(|it| it.is_user()))
-}
-
-/// Returns the first index from `from` on whose message was sent at or after `time`, but skips no undecided entry.
-/// Authors' clocks may differ, so times are not in the order of the log, and a binary search would not do.
-fn skip_to(connection: &mut Connection, time: Timestamp, from: Index) -> columns::Result<Index> {
-    let connection = connection.transaction()?;
-    let undecided = columns::log(&connection)?.bounds.decided + 1;
-    let wanted = [time.as_millis(), from.number()];
-    let wanted = || wanted.map(|number| Unsigned(number.min(i64::MAX as u64)));
-    // Within a long export the next message is usually wanted, and the search would look at all that follow.
-    let next = "SELECT sent_at >= ? FROM entries WHERE idx >= ? AND session IS NOT NULL ORDER BY idx LIMIT 1";
-    if connection.prepare_cached(next)?.query_row(wanted(), |row| row.get(0)).optional()? == Some(true) {
-        return Ok(from);
-    }
-    let first = "SELECT idx FROM entries INDEXED BY times WHERE sent_at >= ? AND idx >= ? ORDER BY idx LIMIT 1";
-    let first = connection.prepare_cached(first)?.query_row(wanted(), unsigned::first).optional()?;
-    let target = first.unwrap_or(undecided).min(undecided);
-    match Index::new(target) {
-        Some(target) => Ok(target.max(from)),
-        None => Ok(from),
-    }
 }
 
 /// Returns the annotations of those messages that have one.

@@ -26,7 +26,7 @@ use chat::holdback::{FACTS_TIMEOUT, FILL_TIMEOUT};
 use chat::{Annotation, FileId, Scope, Stage};
 use futures::FutureExt as _;
 use futures::future::{OptionFuture, ready, select};
-use group::{Ended, HistoryError, Line, Timestamp};
+use group::{Ended, HistoryError, Line};
 use history::{Index, MessageId};
 use member::Member;
 use transport::runtime;
@@ -262,27 +262,6 @@ impl Archive<'_> {
     #[doc(hidden)]
     pub async fn find_as_sent(self, id: MessageId) -> Result<Option<Line>, HistoryError> {
         Ok(self.0.call(move |cx| cx.find(id)).await?.await?.map(|(line, _)| line))
-    }
-
-    /// Returns an index from `from` on, up to which no message was sent at or after a time. Reading from there spares a
-    /// reader the older history.
-    ///
-    /// # Errors
-    ///
-    /// The disk cannot be read, or the member has left.
-    pub async fn skip_to(self, time: Timestamp, from: Index) -> Result<Index, HistoryError> {
-        let look = move |cx: Context<'_>| {
-            let stored = cx.outputs.storage.as_ref()?.archive().skip_to(time, from, cx.member.group());
-            Some((stored, cx.member.holes().backfill()))
-        };
-        let Some((stored, expected)) = self.0.call(look).await? else { return Ok(from) };
-        let found = stored.await?;
-        // The messages that are yet to be fetched may be of any time.
-        let next_gap = expected.ranges().iter().find(|gap| from.number() < gap.end);
-        Ok(match next_gap.and_then(|gap| Index::new(gap.start)) {
-            Some(gap_start) => found.min(gap_start.max(from)),
-            None => found,
-        })
     }
 
     /// Returns the ids of all files that this member holds or has heard of, so that a person can give the start of one.

@@ -27,6 +27,7 @@ mod lobby;
 mod locks;
 pub(crate) mod lost_files;
 pub(crate) mod people;
+mod periods;
 mod progress;
 mod removal;
 mod rooms;

@@ -20,7 +20,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use chat::{Scope, Search};
 use futures::FutureExt as _;
 use futures::future::{BoxFuture, ready};
-use group::{Group, HistoryError, HistoryQuery, Line, Page, Pattern, Timestamp, own_entry};
+use group::{Group, HistoryError, HistoryQuery, Line, Page, Pattern, own_entry};
 use history::{Entry, Index, MessageId};
 use overlay::PeerId;
 use store::Store;
@@ -100,20 +100,6 @@ impl Archive<'_> {
         let is_writing = self.0.oldest_unwritten().is_some();
         let unwritten = if is_writing { u64::MAX } else { group.confirmed().abs_diff(self.0.displaced().0) };
         usize::try_from(unwritten).unwrap_or(usize::MAX)
-    }
-
-    /// Returns an index from `from` on, up to which no message was sent at or after `time`. A reader who wants the
-    /// messages since that time can begin there.
-    pub(crate) fn skip_to(
-        self,
-        time: Timestamp,
-        from: Index,
-        group: &Group,
-    ) -> impl Future<Output = Result<Index, HistoryError>> + Send + use<> {
-        let stored = self.0.messages().skip_to(time, from);
-        let recent = group.first_sent_since(time, from);
-        // The first such message may be in either place, so the earlier index is the one that skips nothing.
-        async move { Ok(stored.await?.min(recent)) }
     }
 
     /// Finds the last `most` messages that match a pattern, before the index `before` if there is one.

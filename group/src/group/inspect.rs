@@ -38,7 +38,6 @@ use crate::register::Register;
 use crate::reply::Page;
 use crate::roster::{Roster, UserId};
 use crate::text;
-use crate::timestamp::Timestamp;
 
 /// The slots of the backlog that chat messages leave free while they can wait. Without them, a long paste would keep
 /// the backlog full, and every entry, proposal and vote would fail meanwhile.
@@ -347,12 +346,6 @@ impl Group {
     /// Returns the first index in memory, and the last messages in memory before an index, at most `most` of them.
     pub fn lines_before(&self, before: Index, most: usize) -> (u64, Page) {
         (self.history().log().first_in_memory(), self.lookup().lines_before(before, most))
-    }
-
-    /// Returns the first index in memory from `from` on whose message was sent at or after a time, or else the first
-    /// that is not confirmed.
-    pub fn first_sent_since(&self, time: Timestamp, from: Index) -> Index {
-        self.lookup().first_sent_since(time, from)
     }
 
     /// Returns a message, confirmed or not, if memory has it.

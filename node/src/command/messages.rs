@@ -9,6 +9,7 @@
 
 use std::fs::{self, File};
 use std::io;
+use std::ops::Range;
 use std::path::PathBuf;
 
 use folkmoot::{
@@ -88,13 +89,18 @@ pub(super) async fn files(node: &Node, room: Option<&str>) -> Outcome {
     }))
 }
 
-pub(super) async fn history(node: &Node, room: Option<&str>, query: Query, since: Option<Timestamp>) -> Outcome {
+pub(super) async fn history(
+    node: &Node,
+    room: Option<&str>,
+    query: Query,
+    period: Option<Range<Timestamp>>,
+) -> Outcome {
     let Query::From(from, most) = *query.base() else {
         return Ok(Reply::History { posts: paging::keep_last(posts(node, room, query).await?), first: None });
     };
     let first_before = node.archive().complete_from(from).await?;
-    let start = match since {
-        Some(time) => node.archive().skip_to(time, from).await?,
+    let start = match period {
+        Some(period) => node.archive().skip_to_period(period, from).await?,
         None => from,
     };
     let query = match query {

@@ -50,6 +50,7 @@ pub(crate) mod typed;
 pub(crate) mod wire;
 pub(crate) mod wording;
 
+use std::ops::Range;
 use std::path::PathBuf;
 
 use folkmoot::{Level, MessageId, MessageKey, Node, PeerId, Query, Status, Timestamp, User, VoteError};
@@ -144,8 +145,8 @@ pub(crate) enum Command {
     Streamed(Streamed),
     History {
         query: Query,
-        /// A query from an index on skips what was sent before this time, as far as that is cheap.
-        since: Option<Timestamp>,
+        /// A query from an index on begins at the next message of this period.
+        period: Option<Range<Timestamp>>,
     },
     Find(MessageId),
     Search(Query),
@@ -248,7 +249,7 @@ impl Command {
                 return Err(CommandError::Invalid("only the control socket takes this command".into()));
             }
             Self::Leaders => Reply::Leaders { leaders: node.leaders().await? },
-            Self::History { query, since } => messages::history(node, room, query, since).await?,
+            Self::History { query, period } => messages::history(node, room, query, period).await?,
             Self::Discard(file) => files::discard(node, &file).await?,
             Self::Files => messages::files(node, room).await?,
             Self::Find(id) => messages::find(node, id).await?,

@@ -131,7 +131,7 @@ fn a_paste_that_begins_with_a_misspelt_private_command_is_refused() {
 
 #[test]
 fn each_command_is_known() {
-    let history = |query| Command::History { query, since: None };
+    let history = |query| Command::History { query, period: None };
     for (line, command) in [
         ("@members", Command::Members),
         ("@nick Zoë", Command::Nick { name: "Zoë".into() }),

@@ -11,6 +11,7 @@ use std::collections::BTreeSet;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use folkmoot::Timestamp;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
@@ -31,6 +32,9 @@ const STALL_TIMEOUT: Duration = Duration::from_secs(30);
 /// The pause before a busy member is asked again.
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 
+/// The length of the first pages of a period. A page goes on beyond the period's end, and what it has there is wasted.
+const SHORTEST_PAGE: usize = 64;
+
 /// A page whose messages stay as the member wrote them.
 pub(super) type RawPage = Page<Box<RawValue>>;
 
@@ -40,6 +44,15 @@ pub(super) struct Cursor {
     question: Value,
     /// The unconfirmed messages so far. The member's pool bounds their number.
     passed: BTreeSet<Identity>,
+    period: Option<Period>,
+}
+
+/// The period whose messages a reader wants.
+struct Period {
+    since: Option<Timestamp>,
+    until: Option<Timestamp>,
+    /// The number of messages that the reader has wanted so far.
+    wanted: usize,
 }
 
 /// What the copies of a message have in common.
@@ -61,13 +74,28 @@ struct Entry {
 impl Cursor {
     /// Starts with a `history` command that has the field `from`.
     pub(super) fn new(question: Value) -> Self {
-        Self { question, passed: BTreeSet::new() }
+        Self { question, passed: BTreeSet::new(), period: None }
+    }
+
+    /// Skips most of the messages outside a period, if it has a bound. The reader must still drop the rest, and
+    /// [note](Self::note_wanted) those that it keeps.
+    pub(super) fn within(self, since: Option<Timestamp>, until: Option<Timestamp>) -> Self {
+        let is_bounded = since.is_some() || until.is_some();
+        Self { period: is_bounded.then_some(Period { since, until, wanted: 0 }), ..self }
+    }
+
+    /// Notes that a message was one of the period.
+    pub(super) fn note_wanted(&mut self) {
+        if let Some(period) = &mut self.period {
+            period.wanted += 1;
+        }
     }
 
     /// Returns the next page, which may be empty although it has `more`.
     ///
     /// If the member is catching up, this waits for as long as it advances. Otherwise the page is `incomplete`.
     pub(super) fn read(&mut self, member: &mut Member) -> Result<RawPage, Failure> {
+        self.narrow_question();
         let asked = self.question.clone();
         let mut page = match ask_while_advancing(member, &asked)? {
             Some(answer) => page_of(&answer)?,
@@ -80,6 +108,25 @@ impl Cursor {
         }
         // A member that repeats its page would keep this loop going for ever.
         if page.more && self.question == asked { Err(unreadable(TOO_OLD)) } else { Ok(page) }
+    }
+
+    /// Adds the period to the next question, if there is one.
+    fn narrow_question(&mut self) {
+        let Some(period) = &self.period else { return };
+        // Pages grow with the answer, so a long one takes few of them, and a short one wastes little. Unconfirmed
+        // messages cannot be skipped, so they count as a part of it.
+        self.question["limit"] = json!((2 * (period.wanted + self.passed.len())).clamp(SHORTEST_PAGE, MAX_LINES));
+        // To find the start of a period, the member passes over its messages in all rooms. That is more work than
+        // reading a quiet room, which ends on its first page.
+        let is_first_of_room = !self.question["room"].is_null() && self.question["from"] == 1;
+        if is_first_of_room {
+            return;
+        }
+        for (field, bound) in [("since_ms", period.since), ("until_ms", period.until)] {
+            if let Some(time) = bound {
+                self.question[field] = json!(time.as_millis());
+            }
+        }
     }
 
     /// Returns a last page with the latest messages, which a member gives at once, even if it lacks earlier ones.

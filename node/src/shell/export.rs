@@ -35,8 +35,7 @@ pub(super) fn run(
         return Err(Failure::Arguments("--until is not after --since, so there is nothing to export".into()));
     }
     let format = format.unwrap_or(if json { Format::Jsonl } else { Format::Markdown });
-    let mut question = json!({ "do": "history", "from": 1, "room": room });
-    since.into_iter().for_each(|time| question["since_ms"] = json!(time.as_millis()));
+    let mut cursor = Cursor::new(json!({ "do": "history", "from": 1, "room": room })).within(since, until);
     // All times have one form, in which they compare as text. Authors' clocks may differ, so each message is looked at.
     let [since, until] = [since, until].map(|time| time.map(|time| time.to_string()));
     let is_wanted =
@@ -53,7 +52,6 @@ pub(super) fn run(
     let mut has_hole = false;
     let mut complete_from = None;
     let mut attachments = files.as_deref().map(Attachments::create).transpose()?;
-    let mut cursor = Cursor::new(question);
     let mut has_more = true;
     while has_more {
         let page = cursor.read(&mut member)?;
@@ -80,6 +78,7 @@ pub(super) fn run(
             let mut entry: Entry = serde_json::from_str(raw.get()).map_err(unreadable)?;
             // A later correction must not take a message out of the record of its incident.
             if is_wanted(&entry.sent_at) || entry.original.as_ref().is_some_and(|first| is_wanted(&first.sent_at)) {
+                cursor.note_wanted();
                 if let Some(id) = entry.acknowledged()
                     && format != Format::Jsonl
                 {

@@ -105,6 +105,20 @@ fn whoever_reads_from_before_the_beginning_is_told_where_that_is() {
 }
 
 #[test]
+fn a_reader_of_a_period_skips_the_other_messages_but_none_that_is_undecided() {
+    let directory = tempfile::tempdir().unwrap();
+    let opened = Store::open(directory.path()).unwrap();
+    let times = [5, 10, 19, 20, 30, 15, 30, 30].map(Timestamp::from_millis);
+    let entries = (1..).zip(times).map(|(place, time)| said_with(message_id(place), time, "a")).collect();
+    write(&opened, batch(1, vec![Op::Append { after: 0, entries }, Op::Decided(7)]));
+    for (from, to, passed) in [(1, 2, &[][..]), (3, 3, &[]), (4, 6, &[2, 3]), (7, 8, &[2, 6, 3]), (8, 8, &[])] {
+        let period = Timestamp::from_millis(10)..Timestamp::from_millis(20);
+        let wanted = Skip { to: index(to), passed: passed.iter().copied().map(message_id).collect() };
+        assert_eq!(wait(opened.store.messages().skip_to(period, index(from))), Ok(wanted), "from {from}");
+    }
+}
+
+#[test]
 fn a_person_can_query_what_was_said() {
     let directory = tempfile::tempdir().unwrap();
     let opened = Store::open(directory.path()).unwrap();

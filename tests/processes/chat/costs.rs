@@ -9,12 +9,15 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::{fs, thread};
 
-use mesh_tests::places::place_of;
+use mesh_tests::places::{eventually, place_of};
 use mesh_tests::{Cluster, Peer};
-use serde_json::json;
+use serde_json::{Value, json};
 
 /// The text of the messages that no answer needs.
 const FILLER: &str = "filler";
+
+/// The text of the messages that only read the member's clock.
+const TICK: &str = "tick";
 
 #[test]
 fn the_first_digits_of_a_files_id_are_completed_without_the_history() {
@@ -27,6 +30,39 @@ fn the_first_digits_of_a_files_id_are_completed_without_the_history() {
     assert!(refused.code != 0 && refused.stdout.concat().contains("unknown_file"), "{refused:?}");
     mesh.output("tap", &["discard", &id[..8]]);
     assert_eq!(fillers.load(Ordering::SeqCst), 0);
+}
+
+#[test]
+fn an_export_of_a_period_skips_the_other_messages_but_not_a_late_correction() {
+    const FILLERS: usize = 600;
+    for has_disk in [true, false] {
+        let mut mesh = Cluster::durable(&[]);
+        mesh.start(if has_disk { mesh.on_disk("alice") } else { mesh.diskless("alice") }).ready();
+        let alice = mesh.peer("alice");
+        fill(alice, FILLERS);
+        let since = next_time(alice);
+        let mistake = alice.say("the disk is fool");
+        alice.say("it is db1");
+        let until = next_time(alice);
+        fill(alice, FILLERS);
+        assert!(alice.ask(json!({"do": "edit", "message": mistake, "text": "the disk is full"})).is("reply"));
+        fill(alice, FILLERS);
+
+        let fillers = tap(&mesh, "alice");
+        let record = ["it is db1", "the disk is full"];
+        for (bounds, wanted) in [
+            (&["--until", "2000-01-01T00:00Z"][..], &[][..]),
+            (&["--since", &since, "--until", &until], &record),
+            (&["--since", &since, "--until", &until, "--room", "main"], &record),
+        ] {
+            let export = mesh.output("tap", &[&["export", "--format", "jsonl"], bounds].concat());
+            let entries = export.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
+            let texts: Vec<_> = entries.map(|entry| entry["text"].clone()).filter(|text| text != TICK).collect();
+            assert_eq!(texts, wanted, "{bounds:?}");
+            let read = fillers.swap(0, Ordering::SeqCst);
+            assert!(read < FILLERS / 2, "{read} for {bounds:?}");
+        }
+    }
 }
 
 #[test]
@@ -52,6 +88,14 @@ fn waits_of_reader(peer: &Peer) -> usize {
     let mut statuses = threads.filter_map(|thread| fs::read_to_string(thread.ok()?.path().join("status")).ok());
     let status = statuses.find(|status| status.contains("store-read")).unwrap();
     status.lines().find_map(|line| line.strip_prefix("voluntary_ctxt_switches:")).unwrap().trim().parse().unwrap()
+}
+
+/// Returns a time after all messages so far, and not after any later one.
+fn next_time(peer: &Peer) -> String {
+    let now = || peer.ask(json!({"do": "history", "message": peer.say(TICK)}))["entries"][0]["sent_at"].clone();
+    let first = now();
+    eventually("the clock advances", || now() != first);
+    now().as_str().unwrap().into()
 }
 
 /// Shares a file through alice, and returns its id.

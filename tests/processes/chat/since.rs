@@ -1,4 +1,4 @@
-//! `export --since` skips the older history without losing a message.
+//! `export --since` and `--until` skip the rest of the history without losing a message.
 
 #![cfg(test)]
 
@@ -31,6 +31,8 @@ fn an_export_since_a_time_equals_a_filtered_export_although_a_merge_has_mixed_th
         for since in times.iter().copied().chain(["2000-01-01T00:00Z", "2200-01-01T00:00Z"]) {
             let wanted: Vec<_> = all.iter().filter(|entry| entry["sent_at"].as_str() >= Some(since)).cloned().collect();
             assert_eq!(export(&["--since", since]), wanted, "{name} since {since}");
+            let others: Vec<_> = all.iter().filter(|entry| !wanted.contains(entry)).cloned().collect();
+            assert_eq!(export(&["--until", since]), others, "{name} until {since}");
         }
     }
 }

@@ -25,7 +25,7 @@ use history::{Batch, History, Index, Log, LogRecord, MessageId, Pool};
 use overlay::PeerId;
 
 use super::hole::Hole;
-use super::listing::{first_page, indexed, indexed_reversible, last_page, line_of, message_of};
+use super::listing::{first_page, indexed, indexed_reversible, last_page, line_of};
 use super::recent::{Prefix, Recent};
 use crate::body::own_entry;
 use crate::error::HistoryError;
@@ -120,18 +120,6 @@ impl<'a> Lookup<'a> {
         let in_log = batches.flat_map(|(first, batch)| indexed_reversible(first, batch));
         let earlier = in_log.chain(self.only_in_welcome()).filter(|(index, _)| *index < before);
         last_page(earlier.filter_map(|(index, record)| line_of(Some(index), &record)), most)
-    }
-
-    /// Returns the first index from `from` on whose message was sent at or after a time. If the log has none, it
-    /// returns the index at which one could come next.
-    pub(crate) fn first_sent_since(self, time: Timestamp, from: Index) -> Index {
-        // The entries of the welcome do not count, because the wanted message may be in the hole before them.
-        for (index, record) in self.in_log_from(from) {
-            if message_of(&record).is_some_and(|message| time <= message.sent_at) {
-                return index;
-            }
-        }
-        Index::new(self.log.decided() + 1).map_or(from, |index| index.max(from))
     }
 
     /// Looks for a message in the last `batches` of the log, in the welcome and in the pool. Also returns true if its
@@ -311,7 +299,7 @@ impl Searchable {
     }
 
     /// Returns the chat messages from an index on. Each is decoded only when it is read.
-    fn messages_from(&self, from: Index) -> impl DoubleEndedIterator<Item = Line> {
+    pub fn messages_from(&self, from: Index) -> impl DoubleEndedIterator<Item = Line> {
         let start = self.batches.partition_point(|(first, batch)| first.number() + batch.count() <= from.number());
         let entries = self.batches[start..].iter().flat_map(|(first, batch)| indexed_reversible(*first, batch));
         // The first of these batches may begin before `from`.

@@ -214,7 +214,7 @@ mod tests {
     #[test]
     fn each_command_is_read_with_its_fields() {
         let say = |text: &str| Command::say(text);
-        let history = |query| Command::History { query, since: None };
+        let history = |query| Command::History { query, period: None };
         let msg = Command::Msg { to: "bob".into(), text: "Hi".into(), may_wait: false, key: None, written_at: None };
         for (line, command) in [
             (r#"{"do":"say","text":"Hi"}"#, say("Hi")),

@@ -80,19 +80,24 @@ fn history(given: &mut dyn Arguments) -> Result<Command, String> {
     if let Some(id) = given.option("message")? {
         return Ok(Command::Find(parse(&id, "the id of a message")?));
     }
-    let mut since = None;
+    let mut period = None;
     let query = match (given.number("last"), given.place("from"), given.place("before")?) {
         (last, Ok(None), None) => Query::Last(lines(last?)),
         (last, Ok(None), Some(before)) => Query::Before(before, lines(last?)),
         (Ok(None), Ok(Some(from)), None) => {
             let most = lines(given.number("limit")?.or(Some(u64::MAX)));
-            since = given.number("since_ms")?.map(Timestamp::from_millis);
+            let since = given.number("since_ms")?;
+            let until = given.number("until_ms")?;
+            if since.is_some() || until.is_some() {
+                period =
+                    Some(Timestamp::from_millis(since.unwrap_or(0))..Timestamp::from_millis(until.unwrap_or(u64::MAX)));
+            }
             Query::From(from, most)
         }
         (Ok(None), Err(invalid), _) => return Err(invalid),
         _ => return Err("the field \"from\" excludes \"last\" and \"before\"".into()),
     };
-    Ok(Command::History { query: continued(query, given)?, since })
+    Ok(Command::History { query: continued(query, given)?, period })
 }
 
 /// Adds the unconfirmed message beyond which a query continues, if one is given.
