@@ -31,6 +31,7 @@ use history::MessageId;
 use overlay::PeerId;
 use rusqlite::{Connection, OptionalExtension as _, params};
 
+use self::tokens::Question;
 use super::archive;
 use super::columns::{self, ENTRY, Unread};
 use super::damage::Damage;
@@ -418,7 +419,8 @@ fn edition(history: &Connection) -> columns::Result<u64> {
 
 /// Looks at the messages that the index selects, the newest first. It does not know the order of their words.
 fn find(index: &Connection, history: &Connection, query: &Query<'_>) -> Result<Page, Failure> {
-    let question = tokens::question(query.search, history).map_err(|error| Failure::History(error.into()))?;
+    let question = Question::new(query.search, history).map_err(|error| Failure::History(error.into()))?;
+    let expression = question.expression(index).map_err(Failure::Index)?;
     let sql = "SELECT rowid FROM words WHERE words MATCH ? AND rowid < ? ORDER BY rowid DESC";
     let mut statement = index.prepare_cached(sql).map_err(Failure::Index)?;
     let mut answer = Answer { limit: query.limit, ..Answer::default() };
@@ -426,7 +428,7 @@ fn find(index: &Connection, history: &Connection, query: &Query<'_>) -> Result<P
         let mut statement = history.prepare_cached(&format!("SELECT {ENTRY} FROM entries WHERE idx = ?"))?;
         statement.query([number])?.next()?.map_or(Ok(true), |row| query.offer(row, &mut answer))
     };
-    let numbers = statement.query_map(params![question, query.before], |row| row.get(0));
+    let numbers = statement.query_map(params![expression, query.before], |row| row.get(0));
     for number in numbers.map_err(Failure::Index)? {
         let number = number.map_err(Failure::Index)?;
         let has_room = take(number).map_err(Failure::History)?;

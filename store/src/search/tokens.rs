@@ -21,7 +21,7 @@ use std::fmt::Write as _;
 
 use chat::{Extent, RoomList, Search, split_label};
 use group::{Name, Pattern, Words};
-use rusqlite::{Connection, Result};
+use rusqlite::{Connection, Result, params};
 
 use crate::rooms;
 
@@ -37,6 +37,9 @@ const AUTHOR: char = '¶';
 /// The most stray labels, and the most authors, that a question lists. Each costs SQLite a cursor, and a hook that
 /// begins its messages with ticket numbers makes any number of labels. Beyond this, the question selects more.
 const MAX_LISTED: usize = 64;
+
+/// The number of messages that can be read in a millisecond or two.
+const FEW_MESSAGES: u32 = 500;
 
 /// Returns the tokens of a message, with spaces between them.
 pub(super) fn of_message(author: &str, text: &str) -> String {
@@ -55,31 +58,60 @@ pub(super) fn of_message(author: &str, text: &str) -> String {
     tokens
 }
 
-/// Returns the FTS5 expression that selects the candidates of a search.
-pub(super) fn question(search: &Search, history: &Connection) -> Result<String> {
-    let terms: Vec<_> = search.pattern.terms().into_iter().map(|(word, is_prefix)| Term { word, is_prefix }).collect();
-    let rooms = search.scope.rooms();
-    let extent = search.scope.extent();
-    // Listing the strays takes a step for each room, so it is done only where it can spare reading a whole room.
-    let names_room = rooms.iter().any(|room| terms.iter().any(|term| term.is_in(room.name.as_str())));
-    let strays = if names_room || *extent == Extent::Main { strays(history, rooms)? } else { None };
+/// The conditions that select the candidates of a search, as expressions of FTS5.
+pub(super) struct Question {
+    /// Those on its room, its authors and its whole words.
+    exact: Vec<String>,
+    /// Those on the starts of words.
+    prefixes: Vec<String>,
+}
 
-    let mut conditions: Vec<_> = terms.iter().map(|term| term.condition(strays.as_deref())).collect();
-    let authors = search.pattern.authors();
-    if authors.len() > MAX_LISTED {
-        conditions.push(format!("\"{AUTHOR}\"*"));
-    } else if !authors.is_empty() {
-        conditions.push(any_of(authors.iter().map(|key| quoted(&name_token(AUTHOR, key)))));
-    }
-    match (extent, strays) {
-        (Extent::Room(name), _) => conditions.push(quoted(&label_token(name.as_str()))),
-        (Extent::Main, Some(strays)) => {
-            let labels = strays.iter().map(String::as_str).chain([""]);
-            conditions.push(any_of(labels.map(|label| quoted(&label_token(label)))));
+impl Question {
+    pub(super) fn new(search: &Search, history: &Connection) -> Result<Self> {
+        let terms: Vec<_> =
+            search.pattern.terms().into_iter().map(|(word, is_prefix)| Term { word, is_prefix }).collect();
+        let rooms = search.scope.rooms();
+        let extent = search.scope.extent();
+        // Listing the strays takes a step for each room, so it is done only where it can spare reading a whole room.
+        let names_room = rooms.iter().any(|room| terms.iter().any(|term| term.is_in(room.name.as_str())));
+        let strays = if names_room || *extent == Extent::Main { strays(history, rooms)? } else { None };
+
+        let mut exact = Vec::new();
+        let mut prefixes = Vec::new();
+        for term in terms {
+            let conditions = if term.is_prefix { &mut prefixes } else { &mut exact };
+            conditions.push(term.condition(strays.as_deref()));
         }
-        (Extent::Main, None) | (Extent::All, _) => {}
+        let authors = search.pattern.authors();
+        if authors.len() > MAX_LISTED {
+            prefixes.push(format!("\"{AUTHOR}\"*"));
+        } else if !authors.is_empty() {
+            exact.push(any_of(authors.iter().map(|key| quoted(&name_token(AUTHOR, key)))));
+        }
+        match (extent, strays) {
+            (Extent::Room(name), _) => exact.push(quoted(&label_token(name.as_str()))),
+            (Extent::Main, Some(strays)) => {
+                let labels = strays.iter().map(String::as_str).chain([""]);
+                exact.push(any_of(labels.map(|label| quoted(&label_token(label)))));
+            }
+            (Extent::Main, None) | (Extent::All, _) => {}
+        }
+        Ok(Self { exact, prefixes })
     }
-    Ok(conditions.join(" AND "))
+
+    /// Joins the conditions into one. For a prefix, SQLite first lists every message that has it, so prefixes are left
+    /// out if the other conditions select only a few messages.
+    pub(super) fn expression(mut self, index: &Connection) -> Result<String> {
+        if !self.exact.is_empty() && !self.prefixes.is_empty() {
+            let exact = self.exact.join(" AND ");
+            let mut beyond_few = index.prepare_cached("SELECT 1 FROM words WHERE words MATCH ? LIMIT 1 OFFSET ?")?;
+            if !beyond_few.exists(params![exact, FEW_MESSAGES])? {
+                return Ok(exact);
+            }
+        }
+        self.exact.append(&mut self.prefixes);
+        Ok(self.exact.join(" AND "))
+    }
 }
 
 /// A word that a search asks for.
@@ -146,4 +178,27 @@ fn quoted(token: &str) -> String {
 
 fn any_of(conditions: impl Iterator<Item = String>) -> String {
     format!("({})", conditions.collect::<Vec<_>>().join(" OR "))
+}
+
+#[cfg(test)]
+mod tests {
+    use chat::Scope;
+
+    use super::*;
+    use crate::search::TABLES;
+
+    #[test]
+    fn a_prefix_is_looked_up_only_if_the_rest_of_a_search_selects_many_messages() {
+        let index = Connection::open_in_memory().unwrap();
+        index.execute_batch(TABLES).unwrap();
+        for number in 0..=FEW_MESSAGES {
+            let add = "INSERT INTO words (rowid, said) VALUES (?, ?)";
+            index.execute(add, params![number, of_message("ana", "disk full")]).unwrap();
+        }
+        for (query, has_prefix) in [("dis*", true), ("dis* from:ana", true), ("dis* from:ben", false)] {
+            let search = Search { pattern: Pattern::parse(query).unwrap(), scope: Scope::default() };
+            let expression = Question::new(&search, &index).unwrap().expression(&index).unwrap();
+            assert_eq!(expression.contains('*'), has_prefix, "{expression}");
+        }
+    }
 }

@@ -68,6 +68,8 @@ fn a_search_finds_the_same_among_more_labels_and_authors_than_a_question_lists()
     for (query, room, wanted) in ASKED {
         assert_finds(&opened.store, query, room, wanted);
     }
+    assert_finds(&opened.store, "dis*", Some("inc-checkout"), &[1]);
+    assert_finds(&opened.store, "check* from:bob", None, &[3]);
     let strangers: Vec<_> = (0..100).map(|number| format!("from:s{number}")).collect();
     assert_finds(&opened.store, &format!("from:bob {}", strangers.join(" ")), None, &[2, 3]);
 }
