@@ -1,7 +1,8 @@
 //! The removal of guests, together with all their files.
 //!
 //! The chat takes down the files that it knows to be a guest's. But a member of version 0.1.1 recorded no owner for a
-//! file whose message has no key. Only the history says who sent those, so each is looked up there.
+//! file whose message has no key. Only the history says who sent those, so each is looked up there. Members' own
+//! files look the same, and may be thousands. Their authors are therefore remembered for the next removal.
 
 use std::collections::BTreeMap;
 use std::time::Instant;
@@ -16,9 +17,14 @@ use crate::fact::Receipt;
 use crate::id::Person;
 use crate::output::{ChatAction, ChatAnswer, Outbox, Output};
 
-/// The removals that wait for a lookup, by the numbers of their requests.
+/// The removals under way, and what earlier ones have learnt.
 #[derive(Clone, Debug, Default)]
-pub struct Removals(BTreeMap<u64, Removal>);
+pub struct Removals {
+    /// The removals that wait for a lookup, by the numbers of their requests.
+    waiting: BTreeMap<u64, Removal>,
+    /// The authors that lookups have found. There is at most one for each file message in the chat's facts.
+    authors: BTreeMap<MessageId, Person>,
+}
 
 #[derive(Clone, Debug)]
 struct Removal {
@@ -27,7 +33,7 @@ struct Removal {
     receipt: Receipt,
     /// The number of files taken down so far.
     files: usize,
-    /// The messages whose authors are unknown. The last is being looked up.
+    /// The messages that may be the guest's. The last is being looked up.
     unchecked: Vec<MessageId>,
 }
 
@@ -35,7 +41,9 @@ impl Removals {
     /// Removes a guest in the name of `by`, and takes down their files. [`ChatAnswer::GuestRemoved`] follows.
     pub fn begin(&mut self, request: u64, guest: Person, by: Name, chat: &mut Chat, outbox: &mut Outbox, now: Instant) {
         let (receipt, files) = chat.remove_guest(guest, by.clone(), now);
-        let unchecked = chat.keyless_messages_with_files();
+        let identities = chat.guests().identities(guest);
+        let mut unchecked = chat.keyless_messages_with_files();
+        unchecked.retain(|message| self.authors.get(message).is_none_or(|author| identities.contains(author)));
         self.proceed(request, Removal { guest, by, receipt, files, unchecked }, outbox);
     }
 
@@ -48,13 +56,18 @@ impl Removals {
         outbox: &mut Outbox,
         now: Instant,
     ) {
-        let Some(mut removal) = self.0.remove(&request) else { return };
-        if let Some(message) = removal.unchecked.pop()
-            && author.is_some_and(|author| chat.guests().identities(removal.guest).contains(&Person::of(author)))
+        let Some(mut removal) = self.waiting.remove(&request) else { return };
+        let message = removal.unchecked.pop();
+        // A message that the history lacks may still arrive, so that answer is not remembered.
+        if let Some(message) = message
+            && let Some(author) = author.map(Person::of)
         {
-            // A retraction needs only the key from an annotation, and this message has none.
-            chat.take_down(message, &Annotation::default(), removal.by.clone(), now);
-            removal.files += 1;
+            self.authors.insert(message, author);
+            if chat.guests().identities(removal.guest).contains(&author) {
+                // A retraction needs only the key from an annotation, and this message has none.
+                chat.take_down(message, &Annotation::default(), removal.by.clone(), now);
+                removal.files += 1;
+            }
         }
         self.proceed(request, removal, outbox);
     }
@@ -63,7 +76,7 @@ impl Removals {
         // One lookup at a time, so that thousands of them do not hold up other readers of the history.
         if let Some(&message) = removal.unchecked.last() {
             outbox.push_back(Output::App(ChatAction::FindAuthor(request, message)));
-            self.0.insert(request, removal);
+            self.waiting.insert(request, removal);
         } else {
             let answer = ChatAnswer::GuestRemoved { receipt: removal.receipt, files: removal.files };
             outbox.push_back(Output::Answer(request, answer));

@@ -4,6 +4,7 @@ mod ending_access;
 mod hooks;
 mod limits;
 mod memory;
+mod removing;
 mod retiring;
 mod returning;
 mod roles;
