@@ -69,6 +69,7 @@ mod event;
 pub mod file_id;
 mod files;
 mod footing;
+mod handles;
 mod high_water;
 mod identity;
 mod inherited;

@@ -6,13 +6,11 @@
 
 use chat::{MessageHandle, Search};
 use group::{HistoryError, Page};
-use history::{MessageId, Session};
-use rusqlite::Connection;
-use uuid::Uuid;
+use history::MessageId;
 
 use super::search::Searcher;
 use super::worker::Worker;
-use super::{columns, stranded};
+use super::{handles, stranded};
 
 /// See [`Store::patterns`](crate::Store::patterns).
 #[derive(Clone, Copy)]
@@ -56,24 +54,6 @@ impl Patterns<'_> {
         self,
         handle: MessageHandle,
     ) -> impl Future<Output = Result<Vec<MessageId>, HistoryError>> + Send + use<> {
-        self.0.ask(move |searcher| searcher.damage.note(with_handle(&searcher.history, handle)))
+        self.0.ask(move |searcher| searcher.damage.note(handles::find(&searcher.history, handle)))
     }
-}
-
-/// Computes the handle of every stored id, because no column has it. This scans the SQL index `messages`, which holds
-/// the ids without the texts.
-fn with_handle(connection: &Connection, handle: MessageHandle) -> columns::Result<Vec<MessageId>> {
-    let sql =
-        "SELECT session, number FROM entries WHERE session IS NOT NULL UNION ALL SELECT session, number FROM former";
-    let mut statement = connection.prepare_cached(sql)?;
-    let mut rows = statement.query([])?;
-    let mut found = Vec::new();
-    while let Some(row) = rows.next()? {
-        let session = Session::new(Uuid::from_bytes(row.get(0)?));
-        let id = MessageId { session, number: row.get::<_, i64>(1)?.cast_unsigned() };
-        if MessageHandle::of(id) == handle {
-            found.push(id);
-        }
-    }
-    Ok(found)
 }
