@@ -118,6 +118,17 @@ impl Doctor<'_> {
             .await
     }
 
+    /// Returns true if the machine no longer has the address on which this member listens. [`Node::diagnose`] says so
+    /// too, but reads the whole data directory.
+    pub async fn has_lost_address(self) -> Result<bool, Ended> {
+        self.node
+            .call(|cx| {
+                let group = cx.member.group();
+                group.conditions().get(&group.me().id).is_some_and(|own| own.has_lost_address)
+            })
+            .await
+    }
+
     /// Returns which disks have failed and what to do, if there are any while the group has no quorum.
     pub async fn explain_failed_disks(self) -> Result<Option<String>, Ended> {
         self.node.call(|cx| disks::explain_lost_quorum(cx.member.group())).await

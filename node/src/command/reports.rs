@@ -8,7 +8,7 @@
 //! guests in a browser.
 
 use folkmoot::internal::RunDetails;
-use folkmoot::{Details, Finding, FindingKind, Level, Node, RunKey, RunName, Status};
+use folkmoot::{Details, FindingKind, Level, Node, RunKey, RunName, Status};
 
 use super::error::CommandError;
 use super::fields::Tagged;
@@ -65,10 +65,10 @@ async fn complete(node: &Node, status: Status, details: Option<Details>, inquire
 
 /// Fails if the machine no longer has the address on which the member listens.
 pub(super) async fn check_address(node: &Node) -> Result<(), CommandError> {
-    let Status { name, address, .. } = node.status().await?;
-    let is_lost = |finding: &Finding| finding.kind == FindingKind::AddressLost && finding.members.contains(&name);
-    let lost = node.diagnose().await?.into_iter().find(is_lost);
-    lost.map_or(Ok(()), |finding| Err(CommandError::AddressLost(address, finding.remedy)))
+    if node.doctor().has_lost_address().await? {
+        return Err(CommandError::AddressLost(node.status().await?.address, FindingKind::AddressLost.remedy()));
+    }
+    Ok(())
 }
 
 /// Lists the runs of the key or family that the `filter` names, or all without one.

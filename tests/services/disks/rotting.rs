@@ -129,6 +129,20 @@ fn doctor_says_that_its_audit_has_not_finished() {
     assert_eq!(trio.json(0, "doctor")["findings"][0]["kind"], "audit_pending");
 }
 
+#[test]
+fn an_invitation_causes_no_audit() {
+    let trio = Trio::new();
+    let _alice = Process::spawn("alice", &mut trio.solo(&["--headless"]));
+    eventually("it is up", || trio.status(0)["quorum"] == true);
+    // An audit writes this again.
+    let key = trio.path("alice/identity");
+    fs::remove_file(&key).unwrap();
+    assert_eq!(trio.ask(0, &["invite"]).code, 0);
+    assert!(!key.exists());
+    trio.ask(0, &["doctor"]);
+    eventually("the key is back", || key.exists());
+}
+
 /// Returns a group in which these members have a key in the database proper, far from the pages that new entries rewrite.
 fn with_a_stored_key(hosts: &[usize]) -> Site {
     let site = Site::found();
