@@ -1,9 +1,8 @@
-"""scripts/bench --chat [fetch] [history] [--messages N]
+"""scripts/bench --chat [fetch]
 
-Measures a file's transfer beside plain TLS, and reading a long history.
+Measures a file's transfer beside plain TLS.
 
-fetch    sends a file of 100 MiB among three members, and has a latecomer fetch it. It needs openssl.
-history  searches and exports N (1,000,000) messages of 100 bytes.
+fetch  sends a file of 100 MiB among three members, and has a latecomer fetch it. It needs openssl.
 """
 
 import filecmp
@@ -116,26 +115,8 @@ def transfer(site: Site) -> None:
     print(f"the slowest message during a fetch took {1000 * max(member.delay for member in members):.0f} ms")
 
 
-def record(site: Site, count: int) -> None:
-    """Fills a lone member, then searches and exports its history."""
-    member = Chatter(site, "alice")
-    member.fill(count)
-    for word in ["line", "line 17 x", "nowhere"]:
-        print(f"search for {word!r}: {1000 * timed(partial(member.shell, 'search', word)):.0f} ms")
-    began, before = time.monotonic(), member.peak_mib()
-    with subprocess.Popen([*member.program, "export", "--format", "jsonl"], stdout=subprocess.PIPE) as process:
-        lines = sum(1 for _ in process.stdout or ())
-    print(f"exported {lines} lines in {time.monotonic() - began:.1f} s, {member.peak_mib() - before} MiB more memory")
-    if lines != count:
-        sys.exit(f"there should be {count}")
-
-
 if __name__ == "__main__":
-    given = parse(__doc__, ["fetch", "history"], messages=1_000_000)
-    if "fetch" in given.parts:
-        require("openssl")
-        with Site() as running:
-            transfer(running)
-    if "history" in given.parts:
-        with Site() as running:
-            record(running, given.messages)
+    parse(__doc__, ["fetch"])
+    require("openssl")
+    with Site() as running:
+        transfer(running)
