@@ -29,3 +29,17 @@ fn a_driver_gets_the_entries_together() {
     let all = news_of_three_entries();
     assert_eq!(all.into_iter().map(Iterator::count).collect::<Vec<_>>(), [3]);
 }
+
+#[test]
+fn a_newcomer_gets_earlier_entries_together_too() {
+    let mut net = Net::new();
+    let founder = net.founder_and(&[])[0];
+    for _ in 0..300 {
+        net.minds.get_mut(&founder).unwrap().group.append(7, Bytes::from_static(b"entry"), net.now).unwrap();
+    }
+    net.run_outputs(founder);
+    let newcomer = net.start("bob", 0, &[founder]);
+    net.run(2000);
+    assert_eq!(net.told(newcomer, |event| matches!(event, Event::Entry(_))), 300);
+    assert_eq!(net.minds[&newcomer].entry_outputs, 1);
+}

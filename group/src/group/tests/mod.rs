@@ -61,6 +61,8 @@ struct Mind {
     /// The peers that it dials: its seeds, and the members to which it was to keep a link.
     dials: BTreeSet<PeerId>,
     events: Vec<Event>,
+    /// The number of outputs that have brought a program's entries.
+    entry_outputs: usize,
     outputs: Vec<Output>,
     paused: bool,
 }
@@ -126,7 +128,7 @@ impl Net {
         self.next_id += 1;
         let group = Group::new(settings, self.now);
         let dials = seeds.iter().copied().collect();
-        let mind = Mind { group, dials, events: Vec::new(), outputs: Vec::new(), paused: false };
+        let mind = Mind { group, dials, events: Vec::new(), entry_outputs: 0, outputs: Vec::new(), paused: false };
         self.minds.insert(id, mind);
         self.run_outputs(id);
     }
@@ -273,7 +275,10 @@ impl Net {
                 Output::Dial { peer, .. } => {
                     mind.dials.insert(peer);
                 }
-                Output::News(news) => mind.events.extend(news),
+                Output::News(news) => {
+                    mind.entry_outputs += usize::from(news.entries().next().is_some());
+                    mind.events.extend(news);
+                }
                 Output::Bar(peers) => barred = Some(peers),
                 other => mind.outputs.push(other),
             }

@@ -150,23 +150,18 @@ impl Delivery {
         }
         self.recent.remember(decided.index, lines);
         if self.recent.is_earlier(decided.index, lineage) {
-            return self.confirm_one_by_one(decided.index, lines, Age::Earlier, outbox);
+            return self.confirm_by_kind(decided.index, lines, Age::Earlier, outbox);
         }
         if let Some(unseen) = &decided.unseen {
             self.show_new(unseen, outbox);
         }
         // In the usual case, one output confirms the whole batch, and no record needs to be looked at by itself. That
-        // will not do if a record may have to be struck off `awaiting_index`, or if the records are of several kinds.
-        let whole = if !self.awaiting_index.is_empty() {
-            None
-        } else if lines.bodies().all(Body::is_line) {
-            News::confirmed(decided.index, lines)
-        } else {
-            News::of_entries(decided.index, lines)
-        };
-        match whole {
-            Some(news) => outbox.emit_all(news),
-            None => self.confirm_one_by_one(decided.index, lines, Age::New, outbox),
+        // will not do if a record may have to be struck off `awaiting_index`, or is of a kind with other events.
+        let is_plain_chat = self.awaiting_index.is_empty() && lines.bodies().all(Body::is_line);
+        if !is_plain_chat {
+            self.confirm_by_kind(decided.index, lines, Age::New, outbox);
+        } else if let Some(confirmations) = News::confirmed(decided.index, lines) {
+            outbox.emit_all(confirmations);
         }
     }
 
@@ -219,7 +214,14 @@ impl Delivery {
     }
 
     /// Reports each of the decided records from the index `first` on according to its kind.
-    fn confirm_one_by_one(&mut self, first: Index, lines: &Batch, age: Age, outbox: &mut Outbox) {
+    fn confirm_by_kind(&mut self, first: Index, lines: &Batch, age: Age, outbox: &mut Outbox) {
+        // A batch of a program's entries travels to the application as one output, as a batch of messages does.
+        if let Some(entries) = News::of_entries(first, lines) {
+            for id in lines.ids() {
+                self.awaiting_index.remove(&id);
+            }
+            return outbox.emit_all(entries);
+        }
         for (index, record) in indexed(first, lines) {
             let was_awaited = self.awaiting_index.remove(&record.id);
             outbox.annotate(record.id, &record.body);
