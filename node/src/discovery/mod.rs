@@ -80,8 +80,8 @@ pub(crate) struct Discovery {
 }
 
 impl Search {
-    /// Searches for a member, and adds its address to those to join through. Returns `None` if an implied search is
-    /// impossible here.
+    /// Searches for a member, and adds its address to those to join through. Returns `None` if a search is
+    /// impossible here, and the member can do without it.
     ///
     /// # Errors
     ///
@@ -91,8 +91,10 @@ impl Search {
         config: &mut Config,
         may_found: bool,
     ) -> Result<Option<Self>, Failure> {
+        // A member that has an address to join through founds no second group, so a taken port need not stop it.
+        let has_other_way = !config.leaders.is_empty() && network::is_port_taken(config.bind);
         match Self::find(settings, config, may_found).await {
-            Err(Failure::Discovery { why, .. }) if settings.is_implied => {
+            Err(Failure::Discovery { why, .. }) if settings.is_implied || has_other_way => {
                 warn!(
                     target: LOG_TARGET,
                     "cannot search the local network: {why}: if addresses have changed, use --leader HOST:PORT"

@@ -120,16 +120,21 @@ fn where_multicast_is_blocked_a_founder_names_the_remedy() {
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
 fn a_port_that_another_program_has_to_itself_is_named() {
-    let Some(network) = Network::of(["alice"]) else { return };
+    let Some(network) = Network::of(["alice", "bob"]) else { return };
     let take_port = || {
         network.enter("alice").unwrap();
         UdpSocket::bind("0.0.0.0:5353").unwrap()
     };
     let _holder = std::thread::scope(|scope| scope.spawn(take_port).join().unwrap());
-    let mesh = Cluster::empty();
+    let mut mesh = Cluster::empty();
     let outcome = searching(&network, &mesh, "alice").run();
     assert_eq!(outcome.code, 5);
     assert!(outcome.stderr.concat().contains("UDP port 5353"), "{:?}", outcome.stderr);
+
+    // With an address to join through, she does without the search.
+    mesh.start(searching(&network, &mesh, "bob")).ready();
+    mesh.start(searching(&network, &mesh, "alice").with("--leader", "10.77.0.2:8000")).ready();
+    mesh.agree();
 }
 
 #[test]
