@@ -28,6 +28,7 @@ name = "released"
 edition = "2024"
 
 [dependencies]
+election.package = "folkmoot-election"
 election.path = {json.dumps(str(ROOT / "election"))}
 folkmoot.path = {json.dumps(str(ROOT / "folkmoot"))}
 bytes = "*"

@@ -93,21 +93,11 @@ fn a_program_that_was_written_for_the_crate_node_runs_after_one_change_to_its_ma
 }
 
 #[test]
-fn the_libraries_can_be_packaged() {
-    let libraries = [
-        "chat",
-        "election",
-        "folkmoot",
-        "group",
-        "history",
-        "member",
-        "node",
-        "overlay",
-        "secure",
-        "services",
-        "store",
-        "transport",
-    ];
+fn a_program_outside_the_checkout_builds_from_the_packages() {
+    let inner =
+        ["chat", "election", "group", "history", "member", "overlay", "secure", "services", "store", "transport"];
+    let mut packages = inner.map(|name| format!("folkmoot-{name}")).to_vec();
+    packages.extend(["folkmoot", "node"].map(String::from));
     // Cargo caches packaged crates by their version and target folder, so an old folder would verify old sources.
     let target = tempfile::tempdir().unwrap();
     std::os::unix::fs::symlink(program::node().parent().unwrap(), target.path().join("debug")).unwrap();
@@ -116,5 +106,23 @@ fn the_libraries_can_be_packaged() {
     package.env("CARGO_CACHE_AUTO_CLEAN_FREQUENCY", "never");
     package.args(PROFILE.map(|setting| format!("--config={setting}")));
     package.args(["package", "--allow-dirty", "--target-dir"]).arg(target.path());
-    run(package.args(libraries.map(|name| format!("--package={name}"))));
+    run(package.args(packages.iter().map(|name| format!("--package={name}"))));
+
+    // The unpacked packages take the place of the registry, which has none of them.
+    let (home, version) = (tempfile::tempdir().unwrap(), env!("CARGO_PKG_VERSION"));
+    let mut manifest = format!(
+        "folkmoot = '{version}'\n\
+         election = {{ package = 'folkmoot-election', version = '{version}' }}\n\
+         rusqlite = '0.41'\n\
+         [patch.crates-io]\n"
+    );
+    for name in packages.iter().filter(|name| *name != "node") {
+        let archive = target.path().join(format!("package/{name}-{version}.crate"));
+        run(Command::new("tar").current_dir(home.path()).arg("-xf").arg(archive));
+        manifest += &format!("{name}.path = '{name}-{version}'\n");
+    }
+    depend_on(home.path(), &manifest);
+    fs::write(home.path().join("main.rs"), format!("use election as _;{}", EMBEDDING.replace("node::", "folkmoot::")))
+        .unwrap();
+    assert_eq!(run(cargo(home.path()).args(["run", "--quiet"])), "1\n");
 }

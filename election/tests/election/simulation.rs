@@ -1,6 +1,6 @@
 //! Whole groups through random faults: what is promised holds in every run.
 //!
-//! `ELECTION_SEEDS=100000 cargo test -p election --release --test election` runs more of them, and
+//! `ELECTION_SEEDS=100000 cargo test -p folkmoot-election --release --test election` runs more of them, and
 //! `ELECTION_SEED=17` the one that failed, with all that happened in it.
 
 use std::env;

@@ -17,7 +17,7 @@ const SEEDS: u64 = 150;
 /// The default number of fresh seeds, which nobody has played before.
 const FRESH: u64 = 100;
 
-const REPLAY: &str = "cargo test -p history --test log faults -- --nocapture";
+const REPLAY: &str = "cargo test -p folkmoot-history --test log faults -- --nocapture";
 
 #[test]
 fn a_group_agrees_after_any_faults() {

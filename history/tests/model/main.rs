@@ -16,7 +16,7 @@
 //! end with nothing decided; that they do not all is what the `sometimes` properties say. The election is one for all:
 //! peers that follow different leaders are in `snapshots`. Competing histories are in `histories`.
 //!
-//! `cargo test --profile campaign -p history --test model -- --ignored` goes through millions of states.
+//! `cargo test --profile campaign -p folkmoot-history --test model -- --ignored` goes through millions of states.
 
 mod broken;
 mod facts;

@@ -1,6 +1,6 @@
 //! Pools in a network that loses, delays, cuts, pauses and restarts, from a seed.
 //!
-//! `POOL_SEEDS=5000 cargo test -p history network` runs more; `POOL_SEED=17` runs one again.
+//! `POOL_SEEDS=5000 cargo test -p folkmoot-history network` runs more; `POOL_SEED=17` runs one again.
 
 mod check;
 mod sim;

@@ -1,5 +1,5 @@
-//! Prints what groups of growing sizes take, simulated, as CSV: `cargo run --release -p simulator --bin sim_scale
-//! [PEERS]...`.
+//! Prints what groups of growing sizes take, simulated, as CSV:
+//! `cargo run --release -p folkmoot-simulator --bin sim_scale [PEERS]...`.
 //!
 //! Times are simulated milliseconds: `join_ms` from the moment at which all but the founder start until all are members
 //! that follow it, `rest_ms` until, further, all are linked and have one roster, `agree_ms` from the leader's end until
