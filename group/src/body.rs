@@ -105,6 +105,10 @@ pub struct Line {
 
 /// Returns the program's own entry, if it is one.
 pub fn own_entry(index: Index, record: &LogRecord) -> Option<event::Entry> {
+    // Each command of the keyspace passes here. It is no `Body`, and a decoding that fails formats its error.
+    if !Body::is_entry(history::readable(&record.body)) {
+        return None;
+    }
     match Body::read(record) {
         Some((from, Body::Entry { kind, bytes })) => Some(event::Entry { index, id: record.id, from, kind, bytes }),
         _ => None,

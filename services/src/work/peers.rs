@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 use group::Name;
 use overlay::PeerId;
 
-use super::candidacy::{Candidacy, Message};
+use super::candidacy::{Candidacy, Message, Tier};
 use super::record::{FORGET_AFTER, Record};
 
 /// The most absent members on record, which bounds the memory if ever new names come and go. Further ones are not
@@ -98,6 +98,11 @@ impl Peers {
     /// Returns the candidacies of the peers in reach.
     pub(super) fn candidacies(&self) -> impl Iterator<Item = &Candidacy> + Clone {
         self.heard.values().map(|heard| &heard.candidacy)
+    }
+
+    /// Returns the reachable members that have announced a tier.
+    pub(super) fn in_tier(&self, tier: Tier) -> impl Iterator<Item = PeerId> {
+        self.heard.iter().filter(move |(_, heard)| heard.candidacy.tier == tier).map(|(peer, _)| *peer)
     }
 
     /// Returns the names of the absent members that had work.

@@ -46,10 +46,11 @@ impl Work {
         // A member has no rank until the group has admitted it.
         let Some(rank) = group.rank() else { return false };
         let me = Candidate::idle(rank, group, now.instant).with(candidacy, self.own.setback_at(), group);
-        let others = self.others(group, now.instant);
+        let others = self.rivals(&me, group, now.instant);
         // If another member is ready, a job that has failed before gets less time to start. A person who has named this
         // member has probably repaired it, so then it gets the full time.
-        self.own.has_standby = !group.is_appointed() && others.iter().any(|other| other.tier == Tier::Ready);
+        self.own.has_standby =
+            !group.is_appointed() && self.peers.in_tier(Tier::Ready).any(|peer| self.is_candidate(peer, group));
 
         if self.may_move(group, now.instant) {
             let has_no_work = matches!(me.tier, Tier::Idle | Tier::Checked);
@@ -163,6 +164,28 @@ impl Work {
     pub(super) fn others(&self, group: &Group, now: Instant) -> Vec<Candidate> {
         let members = group.roster().filter(|member| self.is_candidate(member.rank.peer, group));
         members.map(|member| self.as_candidate(member, group, now)).collect()
+    }
+
+    /// Returns those of the [`others`](Self::others) that can change what this member does. It is asked at each input,
+    /// and in a healthy group the answer is the leader at most.
+    fn rivals(&self, me: &Candidate, group: &Group, now: Instant) -> Vec<Candidate> {
+        if group.fitness_of(me.rank.peer) <= Fitness::Slow || !me.ignores_its_tier() {
+            return self.others(group, now);
+        }
+        let leader = group.leader().map(|leader| leader.id);
+        let mut rivals = Vec::new();
+        for member in group.roster() {
+            let peer = member.rank.peer;
+            let tier = self.peers.get(peer).map_or(Tier::Idle, |heard| heard.candidacy.tier);
+            // A member without work does not even look at a leader of its own tier.
+            let matters = tier != me.tier || (tier != Tier::Idle && Some(peer) == leader);
+            if matters && self.is_candidate(peer, group) {
+                rivals.push(self.as_candidate(member, group, now));
+            }
+        }
+        let decide = |others: &[_]| (succession::lead(me, others), succession::willingness(me, None, leader, others));
+        debug_assert_eq!(decide(&rivals), decide(&self.others(group, now)), "a member that matters was left out");
+        rivals
     }
 
     /// Returns true if this member leads, and may begin a handover or cut its rest short. It may not while a handover

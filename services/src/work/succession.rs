@@ -112,6 +112,12 @@ impl Candidate {
         self.has_begun_work && rank.priority <= self.rank.priority
     }
 
+    /// Returns true if this candidate, unless it is slow, makes way for no member of its own tier. Of those members, the
+    /// rules then need only the leader, and only if this one can work.
+    pub(super) fn ignores_its_tier(&self) -> bool {
+        self.may_lead && self.tier != Tier::Due
+    }
+
     /// Returns a key that orders heirs, the best last.
     fn preference(&self) -> Preference {
         Preference {
@@ -255,6 +261,39 @@ mod tests {
         assert_eq!(move_of_first([(Due, Some(5)), (Due, Some(3)), (Due, Some(1))]), Move::HandOver(id(2)));
         assert_eq!(move_of_first([(Due, Some(1)), (Due, Some(3)), (Checked, None)]), Move::TakeTurn);
         assert_eq!(move_of_first([(Checked, None), (Due, Some(3))]), Move::HandOver(id(1)));
+    }
+
+    #[test]
+    fn a_fit_member_decides_the_same_without_the_followers_of_its_own_tier() {
+        const TIERS: [Tier; 7] = [Barred, Tier::Unfit, Resting, Idle, Checked, Due, Ready];
+        let mut kinds = Vec::new();
+        for tier in TIERS {
+            for bits in 0..16_u64 {
+                let [kind] = members([(tier, (bits & 1 != 0).then_some(bits))])[..] else { unreachable!() };
+                kinds.push(Candidate {
+                    may_lead: bits & 2 != 0,
+                    is_slow: bits & 4 != 0,
+                    has_begun_work: bits & 8 != 0,
+                    ..kind
+                });
+            }
+        }
+        let numbered = |kind: &Candidate, number: u8| Candidate {
+            rank: Rank { priority: 0, seniority: number.into(), peer: id(number) },
+            ..*kind
+        };
+        for me in kinds.iter().filter(|me| !me.is_slow && me.ignores_its_tier()) {
+            let decide = |leader, others: &[Candidate]| (lead(me, others), willingness(me, None, leader, others));
+            for equal in kinds.iter().filter(|equal| equal.tier == me.tier) {
+                for third in &kinds {
+                    let all = [numbered(equal, 1), numbered(third, 2)];
+                    let equal_leads = Some(id(1)).filter(|_| me.tier == Idle);
+                    for leader in [None, Some(id(2)), equal_leads] {
+                        assert_eq!(decide(leader, &all), decide(leader, &all[1..]), "{me:?} beside {all:?}");
+                    }
+                }
+            }
+        }
     }
 
     #[test]
