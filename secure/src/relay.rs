@@ -26,10 +26,6 @@ pub const SEAL_BYTES: usize = NUMBER_BYTES + TAG_BYTES;
 
 const NUMBER_BYTES: usize = 8;
 
-/// The most peers whose keys are kept, about 1 KiB each: as many as the overlay knows. One more takes the place of the
-/// peer that was silent longest. What somebody recorded of that peer's messages could then come a second time.
-const MAX_PEERS: usize = 4096;
-
 /// The reasons to drop a relayed message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum RelayError {
@@ -49,8 +45,6 @@ pub struct RelayKeys {
     pairs: BTreeMap<PeerId, Pair>,
     /// The number from which new pairs count. It is above all numbers of forgotten pairs, whose keys may come back.
     next_number: u64,
-    /// The number of uses so far.
-    uses: u64,
 }
 
 /// The two directions between this run and one other.
@@ -61,14 +55,12 @@ struct Pair {
     next_number: u64,
     receiving: Key,
     received: Window,
-    /// The use of the table at which this pair was used last.
-    used: u64,
 }
 
 impl RelayKeys {
     /// Creates the table of a run. `certificate` is the run's own.
     pub fn new(run_key: RunKey, certificate: Certificate) -> Self {
-        Self { run_key, certificate, pairs: BTreeMap::new(), next_number: 0, uses: 0 }
+        Self { run_key, certificate, pairs: BTreeMap::new(), next_number: 0 }
     }
 
     /// Seals a message for another run. `kind` is the kind of its frame, which nobody can change either.
@@ -105,23 +97,16 @@ impl RelayKeys {
 
     /// Returns the keys between this run and another. They are made at the first use.
     fn pair(&mut self, theirs: &Certificate) -> &mut Pair {
-        self.uses += 1;
         let id = theirs.id();
-        if self.pairs.get(&id).is_none_or(|pair| pair.theirs != *theirs) {
+        if self.pairs.get(&id).is_some_and(|pair| pair.theirs != *theirs) {
             self.forget(id);
-            if self.pairs.len() == MAX_PEERS {
-                let oldest = self.pairs.iter().min_by_key(|(_, pair)| pair.used).map(|(id, _)| *id);
-                oldest.into_iter().for_each(|id| self.forget(id));
-            }
-            let pair = Pair::new(&self.run_key, &self.certificate, theirs, self.next_number);
-            self.pairs.insert(id, pair);
         }
-        let pair = self.pairs.get_mut(&id).expect("it is there, or was just inserted");
-        pair.used = self.uses;
-        pair
+        self.pairs.entry(id).or_insert_with(|| Pair::new(&self.run_key, &self.certificate, theirs, self.next_number))
     }
 
-    fn forget(&mut self, id: PeerId) {
+    /// Drops the keys for a peer, about 1 KiB. If the same run comes back, what somebody has recorded of its messages
+    /// could come a second time. So this is for peers that have long been gone.
+    pub fn forget(&mut self, id: PeerId) {
         if let Some(pair) = self.pairs.remove(&id) {
             self.next_number = self.next_number.max(pair.next_number);
         }
@@ -141,7 +126,6 @@ impl Pair {
             next_number,
             receiving: key(theirs, ours),
             received: Window::default(),
-            used: 0,
         }
     }
 }

@@ -8,16 +8,16 @@
 //! [`Certificates::attach`] adds them to an outgoing message, and [`Certificates::admit`] checks an incoming one. A
 //! certificate proves the run, and not the list of neighbours.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use overlay::{Incarnation, LinkState, Message, PeerId};
 use secure::Certificate;
 use serde::{Deserialize, Serialize};
 
-/// The number of certificates above which those of unknown peers are dropped. It is twice as many as the overlay has
-/// peers, so that dropping them frees a lot of room and is rarely needed.
-const MAX_CERTIFICATES: usize = 8192;
+/// The number of new peers after which the table is searched for departed ones. A certificate is dropped if two
+/// searches in a row find its peer unknown. Until then it keeps that peer's earlier runs out.
+const TRIM_INTERVAL: usize = 128;
 
 /// A message about link states as it travels.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -36,12 +36,18 @@ pub(crate) struct Certificates {
     latest: BTreeMap<PeerId, Certificate>,
     /// The latest run of this peer that others have proved, if it is later than the present one.
     later_run: Option<Incarnation>,
+    /// The peers that the last search found unknown.
+    departed: BTreeSet<PeerId>,
+    /// The number of certificates at which the next search is due.
+    trim_at: usize,
 }
 
 impl Certificates {
     /// Creates a table that has only this peer's own certificate.
     pub(crate) fn new(group: String, own: Certificate) -> Self {
-        Self { group, me: own.id(), latest: BTreeMap::from([(own.id(), own)]), later_run: None }
+        let me = own.id();
+        let latest = BTreeMap::from([(me, own)]);
+        Self { group, me, latest, later_run: None, departed: BTreeSet::new(), trim_at: TRIM_INTERVAL }
     }
 
     /// Returns the certificate of a peer's latest run.
@@ -53,6 +59,7 @@ impl Certificates {
     pub(crate) fn insert(&mut self, certificate: Certificate) {
         let id = certificate.id();
         let run = Some(certificate.incarnation());
+        self.departed.remove(&id);
         if run <= self.run_of(id) {
             return;
         }
@@ -106,11 +113,19 @@ impl Certificates {
         if has_content { Some(message) } else { None }
     }
 
-    /// Forgets the certificates of unknown peers, if there are too many.
-    pub(crate) fn trim(&mut self, is_known: impl Fn(PeerId) -> bool) {
-        if self.latest.len() > MAX_CERTIFICATES {
-            self.latest.retain(|peer, _| *peer == self.me || is_known(*peer));
+    /// Forgets the certificates of peers that have long been unknown, and returns those peers.
+    pub(crate) fn trim(&mut self, is_known: impl Fn(PeerId) -> bool) -> Vec<PeerId> {
+        if self.latest.len() < self.trim_at {
+            return Vec::new();
         }
+        let unknown = self.latest.keys().copied().filter(|peer| *peer != self.me && !is_known(*peer));
+        let (forgotten, departed): (Vec<_>, Vec<_>) = unknown.partition(|peer| self.departed.contains(peer));
+        for peer in &forgotten {
+            self.latest.remove(peer);
+        }
+        self.departed = departed.into_iter().collect();
+        self.trim_at = self.latest.len() + TRIM_INTERVAL;
+        forgotten
     }
 
     /// Returns the latest proved run of this peer, if it is later than the present one.
@@ -224,14 +239,20 @@ mod tests {
     }
 
     #[test]
-    fn there_are_no_more_certificates_than_twice_the_peers_that_are_known() {
-        let mut certificates = Certificates::new("ops".into(), certify(&Identity::random(), 1, "ops"));
+    fn of_thousands_of_visitors_only_the_latest_keep_their_certificates() {
+        let me = Identity::random();
+        let mut certificates = Certificates::new("ops".into(), certify(&me, 1, "ops"));
         let certificate = certify(&Identity::random(), 1, "ops");
-        for n in 0..MAX_CERTIFICATES as u128 {
-            certificates.latest.insert(PeerId::new(uuid::Uuid::from_u128(n)), certificate.clone());
+        let peer = |number: usize| PeerId::new(uuid::Uuid::from_u128(number as u128));
+        let mut forgotten = 0;
+        for number in 0..3000 {
+            certificates.latest.insert(peer(number), certificate.clone());
+            forgotten += certificates.trim(|known| known == peer(0) || known == peer(number)).len();
+
+            let recent = number.saturating_sub(TRIM_INTERVAL);
+            assert!([me.id(), peer(0), peer(recent)].iter().all(|kept| certificates.get(*kept).is_some()));
+            assert!(certificates.latest.len() < 300);
         }
-        let is_known = |peer: PeerId| peer.uuid().as_u128() < 10;
-        certificates.trim(is_known);
-        assert_eq!(certificates.latest.len(), 11);
+        assert_eq!(forgotten + certificates.latest.len(), 3001);
     }
 }

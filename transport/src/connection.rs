@@ -273,7 +273,9 @@ impl Shared {
             if self.with_overlay(|overlay| overlay.gathered_at()) != due_before {
                 self.announce_when_due();
             }
-            self.with_overlay(|overlay| lock(&self.certificates).trim(|peer| overlay.knows(peer)));
+            for departed in self.with_overlay(|overlay| lock(&self.certificates).trim(|peer| overlay.knows(peer))) {
+                lock(&self.relay_keys).forget(departed);
+            }
         }
         // Checking signatures takes time, and the other tasks on this thread must not wait for a long series of checks.
         runtime::yield_now().await;
