@@ -15,6 +15,9 @@ use tracing::warn;
 /// The pause between two measurements of the log.
 const MEASURE_INTERVAL: Duration = Duration::from_millis(250);
 
+/// The same while the log is within its limit, and nothing is written to it. Other records take room too, and age.
+const QUIET_INTERVAL: Duration = Duration::from_secs(5);
+
 /// The least number of snapshots within what is kept. The log is cut at one, so this is how exact the limit is.
 const SNAPSHOTS: u32 = 8;
 
@@ -28,17 +31,25 @@ pub(crate) struct Retention {
     measure_at: Option<Instant>,
     /// The time at which the last snapshot was requested, and the least size of the log since then.
     last_snapshot: Option<(Instant, u64)>,
+    /// True if the log was written since the last measurement began.
+    has_written: bool,
     has_warned: bool,
 }
 
 impl Retention {
     pub(crate) fn new(limit: Limit) -> Self {
-        Self { limit, measure_at: None, last_snapshot: None, has_warned: false }
+        Self { limit, measure_at: None, last_snapshot: None, has_written: false, has_warned: false }
     }
 
     /// Schedules the next measurement.
     pub(crate) fn schedule(&mut self, at_once: bool, now: Instant) {
         self.measure_at = Some(if at_once { now } else { now + MEASURE_INTERVAL });
+    }
+
+    /// Notes a write to the log, which ends a quiet pause.
+    pub(crate) fn handle_write(&mut self, now: Instant) {
+        self.has_written = true;
+        self.measure_at = self.measure_at.map(|due| due.min(now + MEASURE_INTERVAL));
     }
 
     /// Makes the next measurement due at once, unless one is under way.
@@ -54,7 +65,11 @@ impl Retention {
 
     /// Returns true once each time that a measurement is due.
     pub(crate) fn poll(&mut self, now: Instant) -> bool {
-        self.measure_at.take_if(|due| *due <= now).is_some()
+        let is_due = self.measure_at.take_if(|due| *due <= now).is_some();
+        if is_due {
+            self.has_written = false;
+        }
+        is_due
     }
 
     /// See [`Member::handle_usage`](crate::Member::handle_usage).
@@ -92,9 +107,49 @@ impl Retention {
             }
             _ => false,
         };
-        if !may_delete {
+        if expired.is_none() {
+            self.schedule_within_limit(now.instant);
+        } else if !may_delete {
             self.schedule(false, now.instant);
         }
         may_delete
+    }
+
+    /// Schedules the next measurement of a log that has nothing to delete.
+    fn schedule_within_limit(&mut self, now: Instant) {
+        let pause = match self.limit {
+            _ if self.has_written => MEASURE_INTERVAL,
+            Limit::Bytes(_) => QUIET_INTERVAL,
+            // This stays well below the time between two snapshots.
+            Limit::Age(age) => (age / SNAPSHOTS / 4).clamp(MEASURE_INTERVAL, QUIET_INTERVAL),
+        };
+        self.measure_at = Some(now + pause);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_quiet_log_is_rarely_measured_and_a_written_one_soon() {
+        let start = testkit::start();
+        let mut retention = Retention::new(Limit::Bytes(1 << 20));
+        retention.schedule_within_limit(start);
+        assert_eq!(retention.poll_timeout(), Some(start + QUIET_INTERVAL));
+
+        retention.handle_write(start);
+        let now = start + MEASURE_INTERVAL;
+        assert!(retention.poll(now));
+
+        // The measurement may have missed a write that came while it ran.
+        retention.handle_write(now);
+        assert_eq!(retention.poll_timeout(), None);
+        retention.schedule_within_limit(now);
+        let now = now + MEASURE_INTERVAL;
+        assert!(retention.poll(now));
+
+        retention.schedule_within_limit(now);
+        assert_eq!(retention.poll_timeout(), Some(now + QUIET_INTERVAL));
     }
 }

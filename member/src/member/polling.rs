@@ -122,6 +122,9 @@ impl Member {
                 if let Some(replica) = &mut self.replica {
                     replica.handle_write(write.ticket);
                 }
+                if let Some(retention) = &mut self.retention {
+                    retention.handle_write(now.instant);
+                }
             }
             group::Output::Admitted(_) => {
                 if let Some(retention) = &mut self.retention {
