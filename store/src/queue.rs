@@ -151,6 +151,8 @@ impl Queue {
                 state.bytes += weight;
                 state.outstanding.push_back(Outstanding { since: now, weight });
                 state.waiting.push_back(batch);
+                // The writer's first step is to take the lock, and it would go back to sleep if that were still held.
+                drop(state);
                 self.changed.notify_one();
                 Ok(())
             }

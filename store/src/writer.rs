@@ -9,7 +9,7 @@
 //! Between commits, it also makes the checkpoints, which copy SQLite's write-ahead log into the database, and removes
 //! deleted text from the files.
 
-use std::fs::{self, File};
+use std::fs::File;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -28,6 +28,7 @@ use super::queue::{Extras, Queue};
 use super::schema::WAL_BYTES;
 use super::scrub::{Scrubbing, Target};
 use crate::lock::DirectoryLock;
+use crate::platform::file_len;
 
 /// The pause before the first retry of a failed write. It is short, so that a person sees at once when the disk has
 /// room again.
@@ -146,7 +147,7 @@ impl Writer {
 
     /// Makes a checkpoint if one is due. `is_held` is true while a reader is known to make the write-ahead log grow.
     fn checkpoint(&self, is_held: &mut bool) -> rusqlite::Result<()> {
-        let is_due = fs::metadata(&self.write_ahead_log).is_ok_and(|file| file.len() > WAL_BYTES);
+        let is_due = file_len(&self.write_ahead_log).is_ok_and(|len| len > WAL_BYTES);
         if !is_due {
             return Ok(());
         }

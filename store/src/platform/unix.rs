@@ -115,6 +115,18 @@ pub(crate) fn file_numbers(path: &Path) -> io::Result<(u64, u64)> {
     fs::metadata(path).map(|found| (found.dev(), found.ino()))
 }
 
+/// Returns the length of a file. Like [`file_numbers`], it avoids reading the file's times.
+pub(crate) fn file_len(path: &Path) -> io::Result<u64> {
+    #[cfg(target_os = "linux")]
+    {
+        use rustix::fs::{AtFlags, CWD, StatxFlags, statx};
+        if let Ok(found) = statx(CWD, path, AtFlags::empty(), StatxFlags::SIZE) {
+            return Ok(found.stx_size);
+        }
+    }
+    Ok(fs::metadata(path)?.len())
+}
+
 pub(crate) fn write_at_start(file: &File, bytes: &[u8]) -> io::Result<()> {
     file.write_all_at(bytes, 0)
 }

@@ -97,6 +97,10 @@ pub(crate) fn file_numbers(path: &Path) -> io::Result<(u64, u64)> {
     file::information(Handle::from_path_any(path)?).map(|found| (found.volume_serial_number(), found.file_index()))
 }
 
+pub(crate) fn file_len(path: &Path) -> io::Result<u64> {
+    Ok(path.metadata()?.len())
+}
+
 pub(crate) fn write_at_start(mut file: &File, bytes: &[u8]) -> io::Result<()> {
     file.rewind()?;
     file.write_all(bytes)
