@@ -61,8 +61,7 @@ impl Archive<'_> {
         held.sort_by_key(|(_, size)| Reverse(*size));
         let mut files = Vec::new();
         for chunk in held.chunks(CHUNK) {
-            for mut file in self.with_posts(chunk.to_vec()).await? {
-                file.posts.retain(|post| scope.contains(&post.line.message.text));
+            for file in self.with_posts(chunk.to_vec(), scope).await? {
                 // A file without a message is in no room, but it takes space all the same.
                 if scope.filter().is_none() || !file.posts.is_empty() {
                     files.push(file);
@@ -77,14 +76,15 @@ impl Archive<'_> {
         Ok(FileSpace { used, quota, files, more })
     }
 
-    /// Adds their messages to some files and their sizes.
-    async fn with_posts(self, held: Vec<(FileId, u64)>) -> Result<Vec<HeldFile>, HistoryError> {
+    /// Adds their messages within a scope to some files and their sizes.
+    async fn with_posts(self, held: Vec<(FileId, u64)>, scope: &Scope) -> Result<Vec<HeldFile>, HistoryError> {
         let ids: Vec<_> = held.iter().map(|(id, _)| *id).collect();
         let look = move |cx: Context<'_>| ids.iter().map(|id| cx.member.chat().bringers(*id)).collect::<Vec<_>>();
         let bringers = self.0.call(look).await?;
         let lines = self.find_all_as_sent(bringers.iter().flatten().copied().collect()).await?;
+        let lines = lines.into_values().filter(|line| scope.contains(&line.message.text)).collect();
         let mut shown = BTreeMap::new();
-        for (post, hidden) in self.reveal(lines.into_values().collect()).await? {
+        for (post, hidden) in self.reveal(lines).await? {
             if hidden.is_none() {
                 shown.insert(post.line.message.id, post);
             }
