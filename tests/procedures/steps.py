@@ -42,7 +42,7 @@ def review_access(host: Host, owned: Belongings) -> None:
 
 
 def take_over(servers: list[Host]) -> None:
-    """services.md, "If a majority of the disks is lost"."""
+    """outage.md, "Most hosts are lost"."""
 
     def attempt() -> bool:
         views = {server: server.ask("status") for server in servers}
