@@ -69,14 +69,16 @@ export function extendTrail(guest, urls) {
 }
 
 /**
- * Leaves a tab's drafts in the storage for its account, whose link has been replaced. They return with the new one.
+ * Leaves a tab's drafts in the storage for its account, whose link has been replaced. They return with the new one,
+ * the open one first.
  * @param {Partial<Tab>} tab
  */
 export function bequeathDrafts({ link = '', draft: open, drafts = [] }) {
   const mark = markOf(guestOf(link));
   if (!mark || !open || !link.startsWith(PERSONAL)) return;
   for (const draft of [open, ...drafts].filter(({ text }) => text)) {
-    stash({ key: `draft${Math.random()}`, mark, person: link.slice(PERSONAL.length), at: Date.now(), draft, wasOpen: draft === open });
+    const wasOpen = draft === open;
+    stash({ key: `draft${Math.random()}`, mark, person: link.slice(PERSONAL.length), at: Date.now() - Number(wasOpen), draft, wasOpen });
   }
 }
 

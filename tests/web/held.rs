@@ -106,6 +106,8 @@ fn a_draft_survives_the_renewal_of_its_account() {
     browser.types("#text", "for everybody");
     converse(&browser, "bob");
     browser.types("#text", "for bob");
+    // Both drafts are stored within a millisecond, and the storage lists them in any order.
+    browser.run("const now = Date.now(); Date.now = () => now");
     let token = alice.ask(json!({"do": "person", "renew": "ana"})).text("token");
     browser.shows("Your link has been replaced");
     browser.until("document.title.includes('Signed out') && !document.title.includes('Offline')");
