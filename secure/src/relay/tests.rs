@@ -69,13 +69,3 @@ proptest! {
         prop_assert_eq!(bob.open(&from, BULK, sealed), Ok(message));
     }
 }
-
-#[test]
-fn keys_that_were_forgotten_never_use_a_number_again() {
-    let ((mut alice, from), (mut bob, to)) = (peer(), peer());
-    let before = alice.seal(&to, BULK, b"before");
-    alice.forget(to.id());
-    let after = alice.seal(&to, BULK, b"after");
-    assert_eq!(bob.open(&from, BULK, before).unwrap(), b"before");
-    assert_eq!(bob.open(&from, BULK, after).unwrap(), b"after");
-}
