@@ -17,6 +17,7 @@ sys.path.append(str(Path(__file__).resolve().parents[1]))
 import alerts
 import laptops
 import servers
+import steps
 from belongings import Belongings
 from controls import controls
 from paging.crew import command_line, executable
@@ -47,8 +48,11 @@ def play(cell: Cell, program: str, old: str) -> bool:
     with Team(program, old) as team:
         try:
             found = team.found_on_laptops if cell in laptops.CELLS else team.found_on_servers
-            found(old if cell.__name__.startswith("upgrade") else program)
+            found(old if cell.__name__.startswith(("upgrade", "rollback")) else program)
             team.await_ready()
+            # Only a group that has come from the release can go back. A new one begins at the latest level.
+            if cell.__name__.startswith("rollback"):
+                steps.install(program, *team.running())
             owned = Belongings(team)
             owned.work(team.machines[0], "morning")
             owned.check()
