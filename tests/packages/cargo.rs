@@ -109,7 +109,8 @@ fn a_program_outside_the_checkout_builds_from_the_packages() {
     run(package.args(packages.iter().map(|name| format!("--package={name}"))));
 
     // The unpacked packages take the place of the registry, which has none of them.
-    let (home, version) = (tempfile::tempdir().unwrap(), env!("CARGO_PKG_VERSION"));
+    let home = tempfile::tempdir().unwrap();
+    let version = env!("CARGO_PKG_VERSION");
     let mut manifest = format!(
         "folkmoot = '{version}'\n\
          election = {{ package = 'folkmoot-election', version = '{version}' }}\n\

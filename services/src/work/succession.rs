@@ -287,7 +287,7 @@ mod tests {
             for equal in kinds.iter().filter(|equal| equal.tier == me.tier) {
                 for third in &kinds {
                     let all = [numbered(equal, 1), numbered(third, 2)];
-                    let equal_leads = Some(id(1)).filter(|_| me.tier == Idle);
+                    let equal_leads = if me.tier == Idle { Some(id(1)) } else { None };
                     for leader in [None, Some(id(2)), equal_leads] {
                         assert_eq!(decide(leader, &all), decide(leader, &all[1..]), "{me:?} beside {all:?}");
                     }
